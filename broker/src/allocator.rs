@@ -10,7 +10,7 @@ use tikv_jemalloc_sys::mallctl;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Sets what the allocator does with free pages. [`FreePages::Return`] also applies to those that it has already.
+/// Sets what the allocator does with free pages. [`FreePages::Return`] also applies to the pages that are already free.
 pub(crate) fn set_free_pages(free_pages: FreePages) {
     let decay_ms: isize = match free_pages {
         FreePages::Keep => read(c"opt.dirty_decay_ms"),
@@ -35,7 +35,7 @@ fn read<Integer: Default + Copy>(name: &CStr) -> Integer {
     value
 }
 
-/// Changes nothing for an arena that no thread has used yet.
+/// Sets the jemalloc decay time called `name`. This has no effect on an arena that no thread has used yet.
 fn write_decay(name: &CStr, mut decay_ms: isize) {
     // SAFETY: the name ends with a zero byte, and jemalloc only reads the given number of bytes.
     unsafe { mallctl(name.as_ptr(), null_mut(), null_mut(), (&raw mut decay_ms).cast(), size_of::<isize>()) };

@@ -205,7 +205,8 @@ fn run_client(verb: highwater_cli::Verb) -> ExitCode {
     verb.run()
 }
 
-/// Lays out the help, which only then takes its time, or says where an option goes that stands before the command.
+/// Improves an error from parsing the command line. If help was requested, builds the full help text, which is too slow
+/// to build on every run. If an option precedes the command, adds a tip about where options go.
 fn explained(mut error: clap::Error) -> clap::Error {
     if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand) {
         return highwater_cli::with_help(Arguments::command()).try_get_matches().err().unwrap_or(error);
@@ -423,7 +424,7 @@ fn encoding_warning(file: &Path, encoding: &str) -> String {
     format!("highwater: {file} is not UTF-8, and was read as {encoding}: if that is wrong, save it as UTF-8\n")
 }
 
-/// Replaces the default hook, which would wait for the reader of standard error without a limit.
+/// Logs a panic. It replaces the default panic hook, which could block forever if nothing reads standard error.
 fn log_panic(panic: &PanicHookInfo<'_>, is_json: bool) {
     let backtrace = Backtrace::capture();
     let thread = std::thread::current();

@@ -7,7 +7,7 @@ use crate::error::{Error, Kind, Result};
 /// The usual port of Kafka brokers.
 const PORT: u16 = 9092;
 
-/// How to connect, by the names of Kafka's listeners.
+/// The security protocol of a connection, named as in Kafka's listener configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Protocol {
     Plaintext,
@@ -115,7 +115,8 @@ fn url(text: &str) -> Result<(Option<Protocol>, Option<UserAndPassword>, &str)> 
     Ok((Some(protocol), login.transpose()?, hosts))
 }
 
-/// Replaces `%40` by `@`, and likewise others.
+/// Decodes percent-escapes in a part of a URL, such as `%40` for `@`. Returns `None` if an escape is invalid or the
+/// result is not UTF-8.
 fn decoded(text: &str) -> Option<String> {
     let mut plain = Vec::new();
     let mut bytes = text.bytes();

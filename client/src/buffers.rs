@@ -13,8 +13,8 @@ const MAX_BUFFERS: usize = 1024;
 /// How long a buffer is tracked for reuse after it was handed out, so that an idle client keeps none.
 const KEEP_TIME: Duration = Duration::from_secs(1);
 
-/// The receive buffers that were handed out recently, the newest last. One can be reused when all its parts are
-/// dropped.
+/// A pool of receive buffers. It tracks the buffers that were handed out recently, the newest last, and reuses a buffer
+/// once all slices of it are dropped.
 #[derive(Debug, Default)]
 pub(crate) struct Buffers {
     lent: VecDeque<Lent>,

@@ -31,8 +31,8 @@ use crate::property::keys;
 
 /// How long the client waits for a broker's response before it also tries other brokers.
 pub(crate) const SILENT_BROKER: Duration = Duration::from_secs(1);
-/// How long an unresponsive broker is asked only after the others. Not longer: the others may have lost contact with
-/// the cluster.
+/// How long an unresponsive broker is tried only after all other brokers. The time is short, because the other brokers
+/// may be the ones that have lost contact with the cluster.
 const ASK_LAST: Duration = Duration::from_secs(10);
 /// How many brokers must deny that a partition exists. More than one, because a broker may be behind the others.
 const BROKERS_TO_ASK: usize = 3;
@@ -100,10 +100,9 @@ impl Topic {
         self.partitions.get(at)
     }
 
-    /// Returns this topic, but keeps leaders that are known with a newer epoch: the broker that responded may be
-    /// behind.
-    ///
-    /// If the id is different or unknown, this may be another topic of the same name, whose epochs start again.
+    /// Returns a copy of this topic's metadata that keeps each cached leader from `known` whose epoch is newer, because
+    /// the broker that responded may have stale metadata. Nothing is kept if the topic id differs or is unknown: the
+    /// topic may have been recreated, which resets its epochs.
     fn merge_epochs(&self, known: Option<&Self>) -> Self {
         let mut newer = self.clone();
         let known = known
@@ -213,7 +212,8 @@ impl Client {
         of_password.or(self.shared.known_user.get().map(String::as_str))
     }
 
-    /// Asks for the user of a token or a certificate, so that errors can name it. Apache Kafka does not say it.
+    /// Asks a broker which user this client's token or certificate belongs to, and stores the name for error messages.
+    /// Apache Kafka does not support this request.
     async fn learn_user(&self) {
         let settings = &self.shared.settings;
         if self.user().is_some() || !(settings.sasl.is_enabled() || settings.tls.is_enabled()) {
@@ -283,8 +283,8 @@ impl Client {
         attempts
     }
 
-    /// Checks that brokers are reachable at their advertised addresses. Once one is, a silent one does not hold up the
-    /// others for long.
+    /// Checks that the brokers are reachable at their advertised addresses. Once one broker has answered, the remaining
+    /// ones get only a short timeout.
     async fn check_addresses(&self) -> Result<()> {
         let mut silent: BTreeSet<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
         let mut connecting = self.connect_to_all();
@@ -410,7 +410,8 @@ impl Client {
         true
     }
 
-    /// Returns a topic. Requests its metadata until it exists or the time is over.
+    /// Returns a topic's metadata, from the cache if possible. Retries transient errors for up to `within`. A missing
+    /// topic is an immediate error unless `create` is set.
     pub(crate) async fn topic(&self, name: &str, create: bool, within: Duration) -> Result<Topic> {
         if let Some(topic) = self.cached_topic(name) {
             return Ok(topic);
@@ -431,7 +432,8 @@ impl Client {
         }
     }
 
-    /// Returns a topic that has this partition. If `known` lacks it, it may have been added since, so the brokers are asked.
+    /// Returns metadata of the topic that includes this partition. If `known` lacks the partition, it may have been
+    /// added recently, so the metadata is refreshed a few times before this fails.
     pub(crate) async fn topic_with_partition(&self, mut known: Topic, partition: i32) -> Result<Topic> {
         let mut requests_left = self.shared.metadata.lock().brokers.len().clamp(1, BROKERS_TO_ASK);
         while known.partition(partition).is_none() {
@@ -612,8 +614,9 @@ impl Client {
         self.shared.connections.lock().get(&broker).filter(|connection| self.is_current(connection)).cloned()
     }
 
-    /// Makes the next request to a broker open a new connection, because this one may lead to another broker: restarted pods get each
-    /// other's addresses, and DNS follows late. No response says which broker has sent it.
+    /// Drops the cached connection to a broker, because it may lead to a different broker. That happens when restarted
+    /// pods get each other's IP addresses and DNS is updated late. The client cannot check this, since responses do not
+    /// identify their sender.
     pub(crate) fn distrust_connection(&self, broker: i32) {
         self.shared.connections.lock().remove(&broker);
     }

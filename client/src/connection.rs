@@ -96,7 +96,8 @@ pub(crate) struct Outgoing {
     pub(crate) completion: Completion,
 }
 
-/// When a request is complete, and where to report it.
+/// How the sender of a request learns that it is complete: from its response or, if it has none, once it is written to
+/// the socket.
 #[derive(Debug)]
 pub(crate) enum Completion {
     Response(PendingResponse),
@@ -124,7 +125,7 @@ struct SentRequest {
 }
 
 impl SentRequest {
-    /// Tells the hooks the size of the response, or why there is none.
+    /// Reports the finished request to the client's hooks, with the size of its response or its error.
     fn report(&self, response: std::result::Result<usize, &Error>) {
         self.hooks.call(|hooks| {
             hooks.on_request(&FinishedRequest {
@@ -184,7 +185,8 @@ impl Connection {
         Ok(Self { versions: Versions::of(&answer), ..connection })
     }
 
-    /// Asks whether the broker closes connections because it wants a login. Returns the error that says so.
+    /// Checks whether the broker requires a SASL login that this client has not configured, which would explain why it
+    /// closes connections. If so, returns an error that says this.
     pub(crate) async fn explain_missing_login(name: &str, settings: &Settings) -> Option<Error> {
         if settings.sasl.is_enabled() {
             return None;
@@ -196,7 +198,8 @@ impl Connection {
         Some(Error::new(Kind::Login, why))
     }
 
-    /// Connects to the first address that responds. Starts with each address a little later than with the one before.
+    /// Connects to whichever address responds first. The attempts run in parallel, and each starts a little later than
+    /// the previous one.
     async fn connect_first(name: &str, addresses: &[SocketAddr], settings: &Settings) -> Result<Self> {
         let mut left = addresses.iter().copied();
         let mut tries = JoinSet::new();
@@ -421,7 +424,7 @@ impl Connection {
     }
 }
 
-/// Joins the failures of all addresses of a host name. The last one gives the kind.
+/// Combines the connection errors of all addresses of a host name into one error, which has the kind of the last one.
 fn no_address_works(name: &str, failures: &[Error]) -> Error {
     let Some(last) = failures.last() else {
         return Error::new(Kind::Connect, format!("cannot connect to {name}: the name has no address"));

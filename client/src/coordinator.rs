@@ -83,7 +83,8 @@ impl Coordinator {
         self.connection.lock().take();
     }
 
-    /// Waits for a coordinator's response. Fails if that is late, and the cluster names another coordinator.
+    /// Awaits a coordinator's response. Fails if the response is overdue and the cluster reports another broker as the
+    /// coordinator.
     async fn unless_replaced<T>(&self, broker: i32, response: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             biased;

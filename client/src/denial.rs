@@ -30,7 +30,8 @@ pub(crate) fn denied_name<'a>(code: i16, group: &'a str, topic: &'a str) -> &'a 
 }
 
 impl Denial {
-    /// Explains the denial to somebody who wanted this operation.
+    /// Returns an error message that says that the client may not perform `operation` on this resource, and how to
+    /// allow it.
     pub(crate) fn explain(&self, operation: Operation) -> String {
         let name = &self.name;
         let (thing, resource) = match self.resource_type {
@@ -84,7 +85,7 @@ pub fn explain_subject_denial(user: &str, operation: Operation, topic: &str) -> 
     denial.explain(operation)
 }
 
-/// Returns a word of a command that a reader can copy into a shell.
+/// Quotes a word of a suggested command, so that the user can paste it into a shell.
 fn quoted(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }

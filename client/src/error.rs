@@ -171,9 +171,11 @@ impl Error {
         self
     }
 
-    /// If the broker denied something, says that this operation was wanted, as in "orders may not write to topic payments".
+    /// Rewords an authorization error to name `operation` as the missing permission, as in "orders may not write to
+    /// topic payments". Other errors are unchanged.
     ///
-    /// A program that looks up a topic to write to it may not even see it. The permission to write is then what it lacks.
+    /// For example, a program that looks up a topic in order to write to it may be denied the lookup already, although
+    /// the permission that it needs is WRITE.
     #[must_use]
     pub fn needing(mut self, operation: Operation) -> Self {
         if let Some(denial) = &self.denial {
@@ -182,7 +184,8 @@ impl Error {
         self
     }
 
-    /// An error after the last retry, with the error of that retry.
+    /// Creates an error that includes the message and the error code of `cause`, which is usually the error of the last
+    /// retry.
     pub(crate) fn with_cause(kind: Kind, message: &str, cause: Option<&Self>) -> Self {
         match cause {
             Some(cause) => {

@@ -22,7 +22,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 
 type Call = Pin<Box<dyn Future<Output = std::result::Result<(), WorkError>> + Send>>;
 
-/// Why the function of a worker has not finished a record. `?` makes it from any error, and the record is then tried again.
+/// The error that a worker's function returns when it fails to process a record. `?` converts any error into it, and
+/// the record is then retried.
 #[derive(Debug)]
 pub struct WorkError {
     reason: AnyError,

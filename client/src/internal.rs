@@ -68,7 +68,8 @@ pub async fn metadata(client: &Client, topics: Option<&[&str]>) -> Result<(Metad
     client.refresh_metadata(topics, false).await
 }
 
-/// Returns a client for many lookups of offsets in large topics. It fetches their metadata only after a leader has failed it.
+/// Returns a client that sends offset lookups to the cached partition leaders, and refreshes metadata only after a
+/// lookup has failed. This is for many lookups in large topics.
 pub fn with_cached_leaders(mut client: Client) -> Client {
     client.trusts_cached_leaders = true;
     client

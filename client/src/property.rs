@@ -12,7 +12,8 @@ use crate::internal::suggestion;
 /// Kafka's longest duration: milliseconds in 32 bits.
 pub(crate) const MAX_DURATION: Duration = Duration::from_millis(0x7fff_ffff);
 
-/// Checks a property that is not among a builder's `known` ones. It is accepted only if it would change nothing.
+/// Handles a property that is not among a builder's `known` ones. Accepts it only if its value matches what the client
+/// always does, and otherwise returns an error with advice.
 pub(crate) fn check_other(key: &str, value: &str, known: &[&str]) -> Result<()> {
     if boolean(key, value).is_ok_and(|is_on| librdkafka::is_always(key, is_on)) {
         return Ok(());

@@ -63,7 +63,8 @@ pub struct Queue {
 
 #[derive(Debug)]
 struct QueueState {
-    /// Each request has a connection to itself, because a broker answers in order and some requests wait long.
+    /// The idle connections to each broker. Each request uses a connection exclusively, because a broker answers in
+    /// order and some requests are long polls.
     idle: Mutex<HashMap<i32, Vec<Connection>>>,
     /// Topics that were looked up lately, and when.
     topics: Mutex<Vec<(Instant, Arc<Topic>)>>,
@@ -142,7 +143,7 @@ impl Queue {
         topics.iter().find(|(_, topic)| is_wanted(topic)).map(|(_, topic)| Arc::clone(topic))
     }
 
-    /// Makes the next request look its leaders up.
+    /// Clears the cached topic metadata, so that the next request looks up the partition leaders again.
     fn forget_leaders(&self) {
         self.shared.topics.lock().clear();
     }

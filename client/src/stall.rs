@@ -25,7 +25,8 @@ struct StallState {
 }
 
 impl Stall {
-    /// Notes that there was no progress since this time, or since an earlier call. Warns if that is long ago.
+    /// Records that there has been no progress since `since`, unless an earlier call has already set the start of the
+    /// stall. Logs a rate-limited warning if the stall has lasted long.
     pub(crate) fn note(&self, client: &Client, since: Instant, reason: String) {
         let mut state = self.0.lock();
         let state = state.get_or_insert(StallState { since, reason: String::new(), logged_at: None });
@@ -40,7 +41,8 @@ impl Stall {
         }
     }
 
-    /// Records the start and the reason of the longest of several waits. Short waits count as progress.
+    /// Updates the stall from the start time and the reason of the longest current wait. If there is no wait, or it is
+    /// still short, the stall ends.
     pub(crate) fn note_longest(&self, client: &Client, wait: Option<(Instant, String)>) {
         match wait {
             Some((since, reason)) if since.elapsed() >= STALL_TIME => self.note(client, since, reason),
@@ -48,7 +50,7 @@ impl Stall {
         }
     }
 
-    /// Notes progress.
+    /// Ends the stall, because the activity has made progress.
     pub(crate) fn end(&self) {
         let state = self.0.lock().take();
         if let Some(StallState { reason, logged_at: Some(_), .. }) = state {
@@ -62,7 +64,7 @@ impl Stall {
         state.as_ref().filter(|state| state.since.elapsed() >= STALL_TIME).map(|state| state.reason.clone())
     }
 
-    /// Awaits `work`, and notes a stall for as long as it is slow.
+    /// Awaits `work`, and records a stall with this reason for as long as `work` is overdue.
     pub(crate) async fn during<T>(
         &self,
         client: &Client,
@@ -84,7 +86,8 @@ impl Stall {
         }
     }
 
-    /// Notes a stall until all these topics exist. A group accepts a subscription to any name, also a misspelt one.
+    /// Records a stall for as long as one of these subscribed topics does not exist, and returns once all do. A group
+    /// accepts a subscription to any name, even a misspelt one.
     pub(crate) async fn until_topics_exist(&self, client: &Client, group: &str, topics: impl Fn() -> Vec<String>) {
         let since = Instant::now();
         loop {

@@ -129,7 +129,7 @@ impl Tls {
         if self.is_enabled { self.config().map(drop) } else { Ok(()) }
     }
 
-    /// Makes a TLS connection of a socket. The error says what is wrong.
+    /// Performs the client's TLS handshake on a socket. The error is a message for the user that explains the failure.
     pub(crate) async fn connect(&self, address: &str, stream: TcpStream) -> Result<TlsStream<TcpStream>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let host = self.server_name.as_deref().unwrap_or(host);
@@ -188,7 +188,8 @@ Error::new(Kind::Connect, why).with_source(error)
 
 /// Internal methods of [`Tls`] that prepare its settings for other hosts.
 pub trait TlsExt {
-    /// Keeps the CAs and the certificate, but expects the name of the host that the client connects to.
+    /// Returns these TLS settings for connections to other servers. It keeps the CAs and the client certificate, but
+    /// verifies the server's certificate against the host that the client connects to.
     fn for_other_hosts(self) -> Self;
 
     /// Returns these TLS settings as properties that work on another host: PEM text without passwords instead of files.
@@ -245,7 +246,7 @@ pub(crate) fn expiry(certificate: &CertificateDer<'_>) -> Option<SystemTime> {
     SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(highwater_keystore::expiry(certificate)?.as_secs()))
 }
 
-/// The cryptography of TLS.
+/// Returns the `rustls` crypto provider that the client uses, which is `ring`.
 #[allow(deprecated, reason = "`ring` has no post-quantum key exchange; the alternative, aws-lc, is a large C build")]
 fn crypto_provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()

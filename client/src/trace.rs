@@ -43,7 +43,8 @@ impl ConsumerRecord {
     }
 }
 
-/// Returns these headers with those of the current span. `None` if there is no trace, or if the record has one already.
+/// Returns a copy of these headers with the W3C trace context of the current span added. Returns `None` if there is no
+/// active trace, or if the headers already have a `traceparent`.
 pub(crate) fn with_current_span(headers: &[Header]) -> Option<Vec<Header>> {
     let current = Span::current();
     if current.is_none() || headers.iter().any(|header| is_named(header, PARENT)) {

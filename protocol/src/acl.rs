@@ -165,8 +165,8 @@ pub struct Acl {
 }
 
 impl AclHost {
-    /// Returns what the host of a stored rule stands for, or `None` if no client can match it. Clients' addresses have no zone,
-    /// so a rule that denies an address in one zone denies it in all.
+    /// Parses the host of a stored ACL, or returns `None` if no client can match it. Client addresses have no IPv6
+    /// zone, so a DENY for an address with a zone applies to that address in all zones.
     pub fn of_rule(host: &str, permission: Permission) -> Option<Self> {
         match host.split_once('%') {
             Some((address, _)) if permission == Permission::Deny && !host.contains('/') => address.parse().ok(),

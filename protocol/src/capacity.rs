@@ -18,7 +18,8 @@ pub const NAME_BYTES: usize = 1024;
 /// Limit of replicas per broker, on average. Any client can create topics through a metadata request.
 pub const MAX_REPLICAS_PER_BROKER: usize = 50_000;
 
-/// Checks the length of a name. The error says what it names, and does not repeat it.
+/// Checks that a name is within the length limit. The error describes the name as `what`, and does not repeat the name
+/// itself.
 pub fn check_length(what: &str, name: &str) -> Result<(), String> {
     if name.len() <= NAME_BYTES {
         return Ok(());

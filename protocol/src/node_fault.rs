@@ -2,7 +2,8 @@
 
 use crate::message::describe_nodes_response::DescribedFault;
 
-/// The client id of `highwater cluster health`. A node that is a second cluster answers no other client.
+/// The client id of `highwater cluster health`. A node that has accidentally formed a second cluster answers only
+/// requests with this client id.
 pub const HEALTH_CLIENT_ID: &str = "highwater-health";
 
 /// Why a node that runs makes too little progress. The numbers are ids of nodes.

@@ -5,9 +5,8 @@ pub const SALT_BYTES: usize = 17;
 /// The mask for the first byte of a salt: Java's tool draws 130 random bits in all.
 const FIRST_BITS: u8 = 0b11;
 
-/// Writes 130 bits as Java's tool does, in base 36.
-///
-/// All salts must have this form, also the false ones of users that do not exist: otherwise a salt tells which users do.
+/// Formats 130 random bits as a SCRAM salt in base 36, as Kafka's Java tool does. All salts must have this form,
+/// including the fake ones for users that do not exist, or a salt would reveal which users exist.
 pub fn salt(mut bits: [u8; SALT_BYTES]) -> String {
     bits[0] &= FIRST_BITS;
     let mut digits = Vec::new();

@@ -26,7 +26,8 @@ impl TokenGroups {
         Self { names: Arc::new(names.into_iter().collect()), is_incomplete }
     }
 
-    /// Returns the groups of a client that may be in any: every DENY for a group from tokens applies, and no ALLOW.
+    /// Returns the value for a client whose token groups are unknown, so that it may be in any of them. Every DENY for
+    /// a group from tokens applies to it, and no such ALLOW does.
     pub fn unknown() -> Self {
         Self::new([], true)
     }

@@ -69,8 +69,7 @@ pub const OPERATION_BYTES: u64 = 32 << 10;
 /// Write-back skips logs whose dirty bytes are less than its write size divided by this number. On a fast disk, short
 /// writes only cost CPU time.
 pub const RANGES_PER_PIECE: u64 = 16;
-/// Write-back sorts the dirty logs again after it has done one write (piece) for each group of this many logs, so that
-/// sorting stays cheap.
+/// Write-back sorts the dirty logs again after one write for every this many logs, so that sorting stays cheap.
 pub const SORTED_LOGS_PER_PIECE: usize = 64;
 /// Minimum size of a read from the device, because the following bytes are usually wanted too.
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
@@ -80,8 +79,8 @@ pub const WIDEST_COLD_READ_BYTES: u64 = 1 << 20;
 /// Write-back begins when the dirty bytes exceed this many pieces (units of background I/O). The kernel may write dirty
 /// bytes at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
-/// Write-back counts as falling behind once the dirty bytes exceed `DIRTY_PIECES` by this many write-back pieces.
-/// Low-priority work is then throttled, and so are producers that saturate the disk.
+/// Write-back counts as falling behind once the dirty bytes exceed `DIRTY_PIECES` by this many pieces (units of
+/// background I/O). Low-priority work is then throttled, and so are producers that saturate the disk.
 pub const LAGGING_PIECES: u64 = 8;
 /// At the limit of unsynced bytes, each write of background write-back is this many times as large as usual.
 pub const URGENT_PIECES: u64 = 4;

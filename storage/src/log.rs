@@ -168,7 +168,8 @@ impl Log {
         self.append_with(entries, HeaderTimestamps::Claimed)
     }
 
-    /// Like [`Self::append`], for a caller that knows how reliable the headers of the batches are.
+    /// Appends entries to the page cache, like [`Self::append`]. `timestamps` says whether the timestamps in the batch
+    /// headers were checked against the records.
     pub fn append_with(&mut self, entries: &[LogEntry], timestamps: HeaderTimestamps) -> Result<(), StorageError> {
         let shared = Arc::clone(&self.shared);
         // Neighbouring batches share one write. An internal entry may open a segment, and is written alone.
@@ -207,7 +208,8 @@ impl Log {
         })?
     }
 
-    /// Returns the first Raft index of the segment that is followed by `later_segments` others.
+    /// Returns the first Raft index of the segment that has exactly `later_segments` segments after it, if there is
+    /// one.
     pub fn first_index_before_last(&self, later_segments: usize) -> Option<Index> {
         self.shared.state.read().segments.all().iter().nth_back(later_segments).map(|segment| segment.first_index)
     }
@@ -217,8 +219,8 @@ impl Log {
         self.shared.segments()
     }
 
-    /// Visits all frames from one index to another. Internal frames are complete and checked. Batches are so only with
-    /// [`Batches::Whole`]; otherwise only the header is read.
+    /// Visits all frames from one index to another. Internal frames are always read whole and checked. Batches are read
+    /// whole only with [`Batches::Whole`]; otherwise only their headers are read.
     pub fn scan(
         &self,
         from: Index,

@@ -89,7 +89,7 @@ impl OpenFiles {
         })
     }
 
-    /// The disk. It closes segment files when the process has no file descriptor left.
+    /// Returns the disk, wrapped so that it closes cached segment files when the process runs out of file descriptors.
     pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }
@@ -178,7 +178,7 @@ impl<T: ?Sized> FileCache<T> {
         self.limit.load(Ordering::Relaxed)
     }
 
-    /// Returns what a slot holds, and whether this call opened it.
+    /// Returns the file in a slot, and opens it with `open` if it is closed. The flag says whether this call opened it.
     fn get<E>(&self, slot: &Arc<Slot<T>>, open: impl FnOnce() -> Result<Arc<T>, E>) -> Result<(Arc<T>, bool), E> {
         slot.is_used.store(true, Ordering::Relaxed);
         let mut cached = slot.open.lock();
@@ -225,7 +225,7 @@ impl<T: ?Sized> FileCache<T> {
         self.queue.lock().len().saturating_sub(self.limit() * numerator / denominator)
     }
 
-    /// Closes everything without unsynced bytes, even if used recently. Returns whether there was any.
+    /// Closes all files without unsynced bytes, even recently used ones. Returns whether it closed any.
     fn close_idle(&self) -> bool {
         let mut queue = self.queue.lock();
         let before = queue.len();
@@ -339,7 +339,8 @@ impl<T: ?Sized> Slot<T> {
 }
 
 impl Slot<dyn DiskFile> {
-    /// Syncs the slot's file. Also fails if another sync has got the error for these bytes, since the file was taken.
+    /// Fsyncs the slot's file. It also fails if another fsync has failed since the caller got `file`, because the
+    /// kernel reports an error only once.
     pub(crate) fn sync(&self, file: &dyn DiskFile) -> io::Result<()> {
         let _alone = self.syncing.lock();
         if let Some((kind, text)) = self.failure.get() {

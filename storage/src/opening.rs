@@ -147,7 +147,8 @@ impl<'a> Opening<'a> {
         Ok(opening)
     }
 
-    /// Recovers the logs in these directories. Returns directories whose id another one already has.
+    /// Recovers the logs in the directories `dirs`. Returns the directories that it skipped because another one has the
+    /// same log id, each with an error.
     fn open(&mut self, dirs: Vec<(String, LogId)>) -> Result<Vec<(String, StorageError)>, StorageError> {
         let disk = self.files.disk().as_ref();
         let mut known = BTreeMap::new();

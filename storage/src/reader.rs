@@ -45,7 +45,7 @@ const HELD_FILES: usize = 8;
 #[derive(Clone)]
 pub struct LogReader(Arc<SharedLog>);
 
-/// What a reader wants to know about transactions: Kafka's `isolation.level`.
+/// Kafka's `isolation.level`, which decides whether a read also returns the aborted transactions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Isolation {
     /// The reader needs no information about transactions.
@@ -148,8 +148,8 @@ impl LogReader {
         Ok(batch.map(|batch| batch.start.index))
     }
 
-    /// Returns the offset of a batch from which on the log has at least `bytes` bytes, as late as the sparse index
-    /// allows.
+    /// Returns the latest offset in the sparse index from which the rest of the log still has at least `bytes` bytes,
+    /// or `None` if the log is smaller.
     pub fn offset_keeping(&self, mut bytes: u64) -> Result<Option<Offset>, StorageError> {
         for segment in self.segments_from(self.first_offset()).iter().rev() {
             let end = segment.overview().end;
@@ -356,7 +356,8 @@ fn read_tail(segment: Arc<Segment>, offsets: Range<Offset>, max_bytes: usize) ->
     Ok(Some(Slice { segment, file, skipped: Vec::new(), first, position, end, length, next, aborted: Vec::new() }))
 }
 
-/// Returns the position up to which a read may go, and the internal frames before it. They do not count for `limit`.
+/// Returns the file position up to which a read may go, and the internal frames before it. The position is `limit` plus
+/// the length of those frames, because they are not returned to the reader.
 fn skip_internal(first: &FirstBatch, limit: u64) -> Result<(u64, Vec<InternalFrame>), StorageError> {
     let content = first.segment.content.read();
     let mut bound = limit.max(first.end);
@@ -441,7 +442,8 @@ fn max_timestamp_in(
     max_timestamp_between(segment, row_at(segment, from)?, from, below, left)
 }
 
-/// Returns the highest timestamp below an offset: from the index as far as it tells, and then from the records.
+/// Returns the highest timestamp of a segment's records below an offset. It uses the index up to its last row before
+/// that offset, and reads the remaining records.
 fn max_timestamp_below(segment: &Segment, below: Offset, left: &mut u64) -> Result<Option<i64>, StorageError> {
     let row = row_at(segment, below)?;
     let before_row = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);

@@ -38,7 +38,7 @@ pub(crate) struct RecoveredLog {
     /// The state that the journal must record for the log once the log is durable.
     pub(crate) state: LogState,
     pub(crate) damage: Option<Damage>,
-    /// The end of what was durable before.
+    /// The position of the log's checkpoint in the journal: everything below it was durable before recovery.
     checkpoint: SegmentPosition,
 }
 
@@ -203,7 +203,8 @@ fn find_damage(
     Some(Damage { path, position, reason, last_durable, last_good })
 }
 
-/// Whether a segment begins with the index at which the log has ended so far, and in no earlier term.
+/// Whether a segment continues the log that has been read up to `reached`: it begins at the next index, and not in an
+/// earlier term.
 fn continues_log(segment: &Segment, reached: Option<Cursor>) -> bool {
     let Some(reached) = reached else { return true };
     let first_term = segment.content.read().terms.terms().first().copied();

@@ -70,7 +70,7 @@ pub(crate) struct Segment {
     pub(crate) waiting_since: OnceLock<Timestamp>,
 }
 
-/// What is known of a segment's content.
+/// The in-memory state of a segment: its bounds, terms, timestamps and index, and how much of it is synced.
 pub(crate) struct SegmentContent {
     base_offset: Offset,
     first_index: Index,
@@ -191,8 +191,8 @@ impl Segment {
         &self.files
     }
 
-    /// Prepares for another file to take this name. Readers keep the old file and its rows, and a running sync no
-    /// longer writes its index.
+    /// Prepares for another file to be renamed over this segment's file. Readers keep the old file and its index, and a
+    /// running sync no longer writes the index file.
     pub(crate) fn detach_name(&self) -> Result<(), StorageError> {
         let mut content = self.content.write();
         self.pin_index(&content);

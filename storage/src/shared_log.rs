@@ -58,14 +58,14 @@ impl AllLogs {
     }
 }
 
-/// What the owner, the readers and the flusher share.
+/// The state of a log that its writer, its readers and the flusher share.
 pub(crate) struct SharedLog {
     pub(crate) id: LogId,
     pub(crate) name: String,
     pub(crate) dir: PathBuf,
     pub(crate) files: Arc<OpenFiles>,
     pub(crate) state: RwLock<State>,
-    /// Held during a sync: one at a time.
+    /// The lock that is held during an fsync of the log, so that only one runs at a time.
     pub(crate) syncing: Mutex<()>,
     /// Whether the log's directory has entries that are not fsynced yet.
     pub(crate) has_new_names: AtomicBool,

@@ -170,7 +170,7 @@ pub struct Store {
     has_journal_apart: bool,
     /// The length of new journal files. It is copied here because the journal is locked during disk writes.
     journal_file_bytes: u64,
-    /// Held while a journal record is written and synced: one at a time.
+    /// The lock that is held while a journal record is written and synced, so that only one is written at a time.
     flushing: Mutex<()>,
     /// Checkpoints from the last flush, to be written in the next journal record.
     deferred: Mutex<Vec<LogChanges>>,
@@ -193,7 +193,7 @@ pub struct Store {
     journal_free: AtomicU64,
     /// Bytes that the journal needs for its next file and that are not free.
     missing_journal_bytes: AtomicU64,
-    /// Free space at the time when a spare journal file last did not fit, in spite of the measured free space.
+    /// The measured free space at the time when creating a spare journal file last failed for lack of space.
     spare_failed_at_free_bytes: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
@@ -410,8 +410,8 @@ impl Store {
         self.logs.read().values().find(|log| log.0.name == name).cloned()
     }
 
-    /// Stops reading and counting a deleted log. While the returned guards are held, nobody syncs or compacts it, so
-    /// its directory can be removed.
+    /// Detaches a deleted log from the store: its segments are no longer read or counted. While the returned guards are
+    /// held, nobody syncs or compacts it, so its directory can be removed.
     fn detach<'a>(&self, log: &'a LogHandle) -> [MutexGuard<'a, ()>; 2] {
         let alone = [log.0.syncing.lock(), log.0.rewriting.lock()];
         log.0.discount_all();

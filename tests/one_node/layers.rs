@@ -36,8 +36,7 @@ fn no_crate_has_a_circle() {
 
 #[test]
 fn folders_of_the_process_keep_their_order() {
-    let services =
-        "base config events tls outgoing bucket security read queue cluster resource_limits telemetry data prefix_limits";
+    let services = "base config events tls outgoing bucket security read queue cluster resource_limits telemetry data prefix_limits";
     check_order("broker/services/src", "crate", services);
     check_order("broker/features/src", "crate", "registry backup mirror record_schemas push memory_users server");
     check_order("broker/kafka/src", "crate", "api server peer dead_letters");

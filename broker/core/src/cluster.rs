@@ -8,7 +8,7 @@ use crate::config::group::GroupConfig;
 use crate::controller::image::Image;
 use crate::delayed_budget::DelayedBudget;
 
-/// The cluster, as of one image.
+/// The cluster's metadata and the broker's settings, as of one controller image.
 #[derive(Default)]
 pub struct Cluster {
     /// The controller's committed image.
@@ -34,7 +34,8 @@ impl Default for TransactionConfig {
 }
 
 impl Cluster {
-    /// Returns the cluster as a broker sees it whose process was started with the settings `fixed`.
+    /// Returns the cluster's metadata and settings as the broker `node_id` sees them. `fixed` has the settings that its
+    /// process was started with.
     pub fn new(image: Arc<Image>, node_id: i32, fixed: &Settings) -> Self {
         let settings = image.broker_settings(node_id, fixed);
         let group_config = GroupConfig::of(&settings);

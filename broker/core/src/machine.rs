@@ -37,8 +37,8 @@ pub struct Token(pub u64);
 pub struct LeaderContext<'a> {
     /// Monotonic clock.
     pub now: Monotonic,
-    /// Wall clock: the host's, unless that is far from those of most nodes. Without a majority, the latest of those
-    /// that disagree.
+    /// The wall clock time. It is the host's time, unless that is far from the clocks of most nodes. If no majority of
+    /// the clocks agrees, it is the latest of the conflicting times.
     pub wall: Timestamp,
     /// How far the earliest clock is behind `wall`, while clocks disagree and there is no majority. Otherwise 0.
     pub dispute_ms: i64,
@@ -59,8 +59,8 @@ pub struct LeaderContext<'a> {
 }
 
 impl LeaderContext<'_> {
-    /// Returns the time by which state expires. What is stamped with `wall` then never expires early, whichever clock
-    /// is right.
+    /// Returns the earliest time that may be correct while the nodes' clocks disagree. Expiry uses this time, so that
+    /// state that was stamped with `wall` never expires early, whichever clock is right.
     pub fn earliest(&self) -> Timestamp {
         Timestamp(self.wall.0.saturating_sub(self.dispute_ms))
     }
@@ -152,7 +152,8 @@ pub trait Machine: Default + Send + 'static {
 
     /// Decides a request: returns at most one entry, and replies.
     fn decide(&mut self, at: &LeaderContext<'_>, request: Self::Request, token: Token, out: &mut Outcome<Self::Reply>);
-    /// Does what is due. Called once `deadline` has passed, and again while it is still due. May append one entry.
+    /// Runs the machine's timed work, and may append one entry. It is called once `deadline` has passed, and again as
+    /// long as the deadline is still in the past.
     fn expire(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Self::Reply>);
     /// Starts to lead: sets the timers, and derives unfinished effects from the state.
     fn elected(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Self::Reply>);
@@ -170,8 +171,8 @@ pub trait Machine: Default + Send + 'static {
     fn needs_update(&self, _config: &TopicConfig) -> bool {
         false
     }
-    /// Whether the last folded entry may wait briefly to be flushed with others, because the machine gets thousands of
-    /// small ones.
+    /// Whether the flush of the last folded entry may be delayed briefly to batch it with others. This helps machines
+    /// that get thousands of small entries.
     fn lingers(&self) -> bool {
         false
     }

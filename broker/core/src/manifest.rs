@@ -14,10 +14,10 @@ use highwater_protocol::records::batch::BatchHeader;
 use prost::Message;
 use uuid::Uuid;
 
-/// Most rows of a partition. Each snapshot has them all.
+/// Maximum number of rows in a partition's manifest. Every snapshot of the partition contains all rows.
 pub const MAX_ROWS: usize = 100_000;
 
-/// The rows of a partition, oldest first.
+/// The list of a partition's objects in the bucket, with one row for each object, oldest first.
 ///
 /// Invariant: rows do not overlap, and end above `log_start` and at or below `tiered_to`. An offset between those two
 /// without a row has no record.
@@ -46,7 +46,8 @@ pub struct Row {
     /// The random part of the object's key.
     #[prost(fixed64, tag = "3")]
     pub name: u64,
-    /// The id of the cluster whose folder has it, after a restore. Empty for the cluster that has the row.
+    /// After a restore, the id of the cluster whose folder contains the object. It is empty if the object is in this
+    /// cluster's own folder.
     #[prost(bytes = "vec", tag = "4")]
     pub origin: Vec<u8>,
     /// The length of the object's blocks, which the trailer follows.
@@ -73,7 +74,7 @@ pub struct Row {
     /// The entry that added the row.
     #[prost(uint64, tag = "12")]
     pub index: u64,
-    /// After a restore: the transactions in it that count as aborted, whatever its blocks say.
+    /// After a restore, the transactions in the object that count as aborted, whatever the object's blocks say.
     #[prost(message, repeated, tag = "13")]
     pub cut: Vec<CutTransaction>,
 }
@@ -84,7 +85,8 @@ pub struct CutTransaction {
     /// The transaction's producer.
     #[prost(int64, tag = "1")]
     pub producer_id: i64,
-    /// All batches of that producer from here to the end of the backup belong to it.
+    /// The transaction's first offset. All batches of the producer from this offset to the end of the backup belong to
+    /// the transaction.
     #[prost(int64, tag = "2")]
     pub first_offset: i64,
 }
@@ -121,7 +123,8 @@ impl Row {
         Offset(self.base_offset)..Offset(self.next_offset)
     }
 
-    /// Returns the term of its last record. It lists later terms too, if compaction had removed all their records.
+    /// Returns the term of the object's last record. The row may also list later terms, if compaction has removed all
+    /// their records.
     pub fn last_term(&self) -> Option<i32> {
         self.terms.iter().rfind(|start| start.offset < self.next_offset).map(|start| start.term)
     }
@@ -142,12 +145,14 @@ impl Row {
         self.block_bytes..self.block_bytes.saturating_add(u64::from(self.trailer_bytes))
     }
 
-    /// The time from which retention counts: that of the newest record, or of the upload if none has one.
+    /// Returns the time from which the object's retention counts: the timestamp of its newest record, or the upload
+    /// time if no record has a timestamp.
     pub fn age(&self) -> Timestamp {
         Timestamp(if self.newest >= 0 { self.newest } else { self.uploaded_at })
     }
 
-    /// The cluster whose folder has the object, unless it is the one that has the row.
+    /// Returns the id of the cluster whose folder contains the object, or `None` if the object is in this cluster's own
+    /// folder.
     pub fn origin(&self) -> Option<Uuid> {
         Uuid::from_slice(&self.origin).ok()
     }
@@ -183,7 +188,7 @@ impl Manifest {
         self.tiered_to.max(self.log_start)
     }
 
-    /// Returns the end of the rows that the entries up to an index have added.
+    /// Returns the end offset of the rows that log entries up to `index` have added, or `None` if there are none.
     pub fn end_as_of(&self, index: Index) -> Option<Offset> {
         let added = self.rows.partition_point(|row| row.index <= index.0);
         Some(self.rows[added.checked_sub(1)?].offsets().end)
@@ -195,7 +200,8 @@ impl Manifest {
         terms.iter().rfind(|start| start.offset <= offset.0).or(terms.first()).map(|start| LeaderEpoch(start.term))
     }
 
-    /// Returns the newest term up to `epoch` and the offset at which it ends, for an epoch older than all on the disk.
+    /// Returns the newest leader epoch up to `epoch`, and the offset at which it ends. This is for epochs that are
+    /// older than all epochs on the local disk.
     pub fn epoch_end(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         let later = self.rows.partition_point(|row| row.terms.first().is_some_and(|first| first.term <= epoch.0));
         let Some(row) = later.checked_sub(1).map(|place| &self.rows[place]) else {

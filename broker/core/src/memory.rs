@@ -12,19 +12,20 @@ const FULL_BYTES: u64 = 2 << 30;
 
 // The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect
 // and read.
-/// The budget for the lists of segments, and of their objects in the bucket.
+/// The budget for the lists of segments and of their objects in the bucket, in sixteenths of the memory limit.
 const SEGMENT_BUDGET: usize = 5;
-/// The budget for the state of all kinds. It applies only once the node's use exceeds [`STATE_BUDGET_APPLIES`].
+/// The budget for the state of all kinds, in sixteenths of the memory limit. It applies only once the node's memory use
+/// exceeds [`STATE_BUDGET_APPLIES`].
 const STATE_BUDGET: usize = 6;
 const STATE_BUDGET_APPLIES: usize = 9;
-/// The use from which caches and socket buffers shrink.
+/// The memory use from which caches and socket buffers shrink, in sixteenths of the limit.
 const SHORT: usize = 10;
-/// The use from which no long-lived state is added.
+/// The memory use from which no long-lived state is added, in sixteenths of the limit.
 const STATE_STOPS: usize = 11;
-/// The use from which new connections are rejected.
+/// The memory use from which new connections are rejected, in sixteenths of the limit.
 const FULL: usize = 12;
-/// The use from which no more buffers are allocated. The rest is for the program's code, for the page cache, and for
-/// growth between two measurements.
+/// The memory use from which no more buffers are allocated, in sixteenths of the limit. The rest is for the program's
+/// code, for the page cache, and for growth between two measurements.
 const BUFFERS_STOP: usize = 14;
 
 /// Returns the size of a fixed buffer on a node with this much memory.
@@ -32,7 +33,7 @@ pub fn scaled_to(memory_bytes: usize, full_size: usize) -> usize {
     (full_size as u64 * FULL_BYTES.min(memory_bytes as u64) / FULL_BYTES) as usize
 }
 
-/// The limit of a node, and the part of it that the kernel cannot reclaim.
+/// A node's memory limit, and its use of memory that the kernel cannot reclaim.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct MemoryUse {
     /// What the node may use before it is killed or throttled.
@@ -42,7 +43,7 @@ pub struct MemoryUse {
 }
 
 impl MemoryUse {
-    /// Returns the least use of a node that reports this result of [`Self::free_for_state`].
+    /// Returns the lowest memory use for which [`Self::free_for_state`] would return `free_bytes`.
     pub fn with_free_for_state(limit_bytes: usize, free_bytes: usize) -> Self {
         let unused = Self { limit_bytes, used_bytes: 0 };
         Self { limit_bytes, used_bytes: unused.free_for_state().saturating_sub(free_bytes) }
@@ -87,13 +88,14 @@ impl MemoryUse {
         allowed.min(self.grown_to(STATE_STOPS, kind_bytes)).max(self.reserve_bytes())
     }
 
-    /// Returns the size of the lists of segments from which no segment is rolled for its age.
+    /// Returns the memory limit for the lists of segments, which now use `held_bytes`. Once they reach it, segments are
+    /// no longer rolled because of their age.
     pub fn max_segment_bytes(self, held_bytes: usize) -> usize {
         self.sixteenths(SEGMENT_BUDGET).min(self.grown_to(SHORT, held_bytes)).max(self.reserve_bytes())
     }
 
-    /// Returns what each kind of state may have under any pressure. Existing clients may also exceed the budget by this
-    /// much.
+    /// Returns the memory that each kind of state may use even under memory pressure. Existing clients may also exceed
+    /// the budget by this amount.
     pub fn reserve_bytes(self) -> usize {
         self.limit_bytes / 32
     }
@@ -103,7 +105,8 @@ impl MemoryUse {
         !self.is_above_half() || state_bytes < self.free_for_buffers()
     }
 
-    /// Returns the size to which a consumer of `held_bytes` could grow until the node's use reaches a threshold.
+    /// Returns the size to which something that now uses `held_bytes` could grow before the node's memory use reaches
+    /// `threshold` sixteenths of the limit.
     fn grown_to(self, threshold: usize, held_bytes: usize) -> usize {
         (held_bytes + self.sixteenths(threshold)).saturating_sub(self.used_bytes)
     }
@@ -113,7 +116,7 @@ impl MemoryUse {
     }
 }
 
-/// A kind of state that clients leave behind. All kinds share one budget.
+/// A kind of long-lived state that clients cause a node to keep in memory. All kinds share one budget.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StateKind {
     /// The idempotent producers of all partitions.
@@ -132,7 +135,8 @@ pub enum MemoryPressure {
     Enough = 0,
     /// Idle producers are forgotten early, and new groups wait.
     Short = 1,
-    /// As `Short`, and new producers, members, offsets, queues and transactional ids have to wait.
+    /// Idle producers are forgotten early, and new groups, producers, members, offsets, queues and transactional ids
+    /// have to wait.
     Full = 2,
 }
 

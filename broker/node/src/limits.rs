@@ -16,8 +16,8 @@ pub const EARLY_CRC_BYTES: usize = 2048;
 /// A replica whose lock is not free within this time counts as blocked.
 pub const LOCK_WAIT: Duration = Duration::from_millis(2);
 
-/// Most ticks in a row that pass over a blocked replica. After these 9 s the ticker waits for it, and the disk soon
-/// counts as stuck.
+/// The largest number of consecutive ticks that skip a blocked replica. After these 9 s the ticker waits for the
+/// replica, and the disk soon counts as stuck.
 pub const POSTPONED_TICKS: u32 = 180;
 
 /// Most messages without entries that wait for a blocked replica. Older ones are dropped, as if they were lost on the
@@ -34,7 +34,7 @@ pub const RAFT_MESSAGE_BYTES: u64 = 1024 * 1024;
 /// and each takes memory even without its data.
 pub const RAFT_COMMITTED_BYTES: u64 = 1024 * 1024;
 
-/// The bytes of entries that may always be on their way to a node.
+/// The minimum size of the replication window: this many bytes of entries may always be in flight to a node.
 pub const LEAST_PEER_WINDOW_BYTES: u64 = 512 << 10;
 
 /// Upper limit of the bytes of entries in flight to a node. This fills a link of 10 Gbit/s with a round trip of 50 ms.
@@ -47,7 +47,8 @@ pub const PEER_WINDOW_TICKS: usize = 6;
 /// Upper limit of the round trip time, in ticks, that counts for the size of a replication window.
 pub const LONGEST_ROUND_TRIP_TICKS: usize = 20;
 
-/// Most reads for one follower under a replica's lock. Their confirmations lead to the next ones.
+/// The largest number of log reads for one follower while a replica's lock is held. The follower's confirmations
+/// trigger the next reads.
 pub const READS_PER_STEP: usize = 2;
 
 /// A follower that has not responded for this many ticks loses its share of the window.
@@ -306,8 +307,8 @@ pub const SCRUB_BYTES: u64 = 256 * 1024;
 /// The pause after the scrub has verified all segments.
 pub const SCRUB_PAUSE_MS: u64 = 600_000;
 
-/// A partition gets a new start point only after it has grown by this many times the least bytes for a segment sync: 1
-/// MiB.
+/// A partition gets a new start point only after it has grown by this multiple of the minimum size for a segment sync.
+/// The product is 1 MiB by default.
 pub const START_POINT_FACTOR: usize = 128;
 
 /// A partition gets a new start point only after it has grown by this many times the size of its last start point.
@@ -330,7 +331,8 @@ const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat mus
 
 /// A request to a coordinator takes no further loads and saves of queues once it has this many bytes.
 pub const QUEUE_SAVE_BYTES: usize = 128 << 10;
-/// Combinations of group, topic and reason for which a node counts dropped records.
+/// The largest number of combinations of group, topic and reason for which a node counts the records that queues have
+/// dropped.
 pub const DROPPED_COUNTS: usize = 10_000;
 /// How long a node reports that retention has deleted unfinished records of a queue.
 pub const QUEUE_LOSS_REPORT_MS: u64 = 24 * 60 * 60 * 1000;
@@ -385,13 +387,13 @@ pub const PARTS_IN_FLIGHT: usize = 3;
 pub const MERGED_PIECE_BYTES: u64 = 8 << 20;
 /// A compacted partition is backed up from scratch once its pieces exceed twice the log's size by this many bytes.
 pub const STALE_BACKUP_BYTES: u64 = 64 << 10;
-/// Most rows that one command of a restore adds.
+/// The largest number of tiered objects that one command of a restore adds to a partition's manifest.
 pub const ROWS_PER_COMMAND: usize = 2000;
 /// Most objects that the restore of a partition copies at a time.
 pub const OBJECTS_COPIED_AT_A_TIME: usize = 4;
 /// Most batches that the restore of a partition appends before it waits for their commit.
 pub const COPIED_BATCHES: usize = 2000;
-/// How many rows after the wanted one a read gets, to read ahead.
+/// The number of tiered objects after the wanted one that a read is given, for read-ahead.
 pub const ROWS_AHEAD: usize = 2;
 /// The pause between two manifests of a partition while more of its segments are ready for upload.
 pub const MANIFEST_PAUSE_MS: u64 = 10_000;
@@ -409,7 +411,8 @@ pub const UPTIME_STEP_MS: (u64, u64) = (500, 60_000);
 pub const UPTIME_SLACK_MS: u64 = 1000;
 /// How long a sweep waits for the controller to confirm the uptime.
 pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
-/// The longest pause between two reads of `owner` while the bucket fails, or is not the cluster's.
+/// The longest pause between two reads of the object `owner` while the bucket fails, or does not belong to this
+/// cluster.
 pub const OWNER_RETRY_MAX_MS: u64 = 10_000;
 /// The upper limit of the spare disk space that local retention keeps free. It deletes tiered segments early while less
 /// is free than twice the floor plus a tenth of the disk, or plus this if that is less.

@@ -120,7 +120,7 @@ impl Cluster {
         self.own_clients.get_or_init(|| Arc::downgrade(connect));
     }
 
-    /// Returns a client that may do everything on every node. Its caller has checked the user's rights.
+    /// Returns a client that may do everything on every node. The caller has to check the user's permissions itself.
     pub async fn own_client(&self) -> Result<Client, String> {
         let connect = self.own_clients.get().and_then(Weak::upgrade).ok_or("the node is stopping")?;
         connect().await.map_err(|error| error.to_string())

@@ -43,8 +43,8 @@ pub fn check(address: &str, probe: Probe) -> Result<String, HealthError> {
     ask(address, path)
 }
 
-/// Waits until stopping the node costs no majority. Fails with the reason if that takes too long, and at once if the node
-/// does not answer.
+/// Waits until the node can be stopped without any Raft group losing its quorum. Fails with the reason if that takes
+/// longer than `within`, and at once if the node does not answer.
 pub fn wait_until_may_stop(address: &str, within: Duration) -> Result<String, HealthError> {
     let started = Instant::now();
     loop {

@@ -23,7 +23,7 @@ pub(crate) async fn create(server: &Arc<Server>) {
     drop(reply.await);
 }
 
-/// Tries again until the cluster has a secret.
+/// Retries creating the cluster's secret until the cluster has one.
 pub(crate) async fn ensure(server: Arc<Server>) {
     while server.image().security.secret.is_none() {
         create(&server).await;

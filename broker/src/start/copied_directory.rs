@@ -18,7 +18,8 @@ use highwater_services::base::random;
 
 const FILE: &str = "created";
 
-/// Call it before clients can connect.
+/// Makes the cluster skip producer ids and schema ids if the data directory is a copy, because the original may have
+/// allocated them since. Call this before clients can connect.
 pub(super) async fn skip_ids_if_copied(server: &Arc<Server>) {
     if let Err(error) = check(server).await {
         tracing::debug!(%error, "cannot tell whether the data directory is a copy");

@@ -10,7 +10,8 @@ use highwater_services::outgoing::{self, Guard, OwnPorts};
 
 use super::StartError;
 
-/// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
+/// Returns the CAs that are trusted for the endpoints of push subscriptions. Fails if `push.ca.file` is set and cannot
+/// be read.
 pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
     let passwords = StorePasswords::default();
     if let Some(source) = &config.push.authorities {
@@ -20,7 +21,8 @@ pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
     Ok(outgoing::authorities(config.push.authorities.clone(), passwords))
 }
 
-/// `bound` has the addresses of this node for clients and for HTTP.
+/// Returns the HTTP client for push subscriptions, which refuses forbidden addresses and the cluster's own ports.
+/// `bound` has this node's addresses for Kafka clients and for HTTP.
 pub(super) fn client(config: &Config, authorities: Authorities, node: &Arc<Node>, bound: &[SocketAddr]) -> HttpClient {
     let guard =
         Guard { setting: PUSH_ALLOW, allowed: config.push.allowed.clone(), own: own_ports(config, node, bound) };
@@ -42,7 +44,8 @@ fn own_ports(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> OwnPort
     OwnPorts { bound, advertised: Box::new(move || advertised(&node)) }
 }
 
-/// No node knows the HTTP ports of the others. Those reject the requests of their own cluster.
+/// Returns the hosts and ports of all nodes' Kafka listeners and peer listeners. Their HTTP ports are missing, because
+/// no node knows those of the others; an HTTP port rejects requests from its own cluster instead.
 fn advertised(node: &Node) -> Vec<(String, u16)> {
     let image = node.image();
     let peers = node.node_addresses();

@@ -14,8 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
 
-/// Creates all configured users, and waits a moment for them. The task that it returns goes on if that took
-/// longer.
+/// Creates all configured users, and waits briefly for them. Returns the task that creates them, which continues in the
+/// background if it takes longer.
 pub(crate) async fn create(server: &Arc<Server>) -> JoinHandle<()> {
     let this = Arc::clone(server);
     let mut creation = tokio::spawn(async move {
@@ -36,8 +36,8 @@ fn exists(server: &Server, user: &str) -> bool {
     server.image().security.credentials.of_user(user).is_some()
 }
 
-/// Creates a user, unless another broker does at the same time: all get the same password. Returns false if the caller
-/// has to try again.
+/// Creates a user unless it exists. A race with another broker is harmless, because all brokers set the same password.
+/// Returns false if the caller has to retry.
 async fn create_user(server: &Arc<Server>, user: &str, password: &Password) -> bool {
     let password = password.clone();
     let derived = spawn_blocking(move || {

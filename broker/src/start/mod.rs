@@ -63,7 +63,7 @@ pub fn start(config: Config) -> BoxFuture<'static, Result<Running, StartError>> 
     Box::pin(start_node(config, None))
 }
 
-/// As [`start`], but listens for peers on the reserved port, if there is one.
+/// Starts a node like [`start`], but listens for peers on the reserved `port`, if one is given.
 pub fn start_with_peer_port(
     config: Config,
     port: Option<ReservedPort>,
@@ -168,7 +168,8 @@ fn own_clients(delegate: Delegate, peers: Option<PeerPort>) -> Arc<OwnClients> {
     })
 }
 
-/// Returns how nodes know each other, if they do so by certificates.
+/// Returns the TLS settings for connections between nodes, or `None` if nodes do not authenticate each other with
+/// certificates.
 fn peer_tls(config: &Config, certificates: &Certificates) -> Option<PeerTls> {
     let certificate = config.peer_tls.as_ref().and_then(|settings| certificates.get(settings));
     let clients_have_tls = config.listeners.iter().any(|listener| listener.tls.is_some());
@@ -181,7 +182,8 @@ fn peer_tls(config: &Config, certificates: &Certificates) -> Option<PeerTls> {
     certificate.map(|certificate| PeerTls { certificate, is_required: !config.security.reports_only })
 }
 
-/// Returns the port for other nodes, unless this one can never have any, and the address of a single node that cannot listen there yet.
+/// Opens the port for connections from other nodes. Returns the port, or `None` if this node can never have peers. Also
+/// returns the address if this is a single node that cannot listen there yet.
 async fn open_peer_port(
     config: &Config,
     kafka: &KafkaPorts,
@@ -240,8 +242,8 @@ fn start_threads(node_threads: &NodeThreads, server: &Server) -> std::io::Result
     Ok(threads)
 }
 
-/// A single node is usually ready at once. In a cluster, a node waits for a controller. With old data, it may also have
-/// to wait until the feature level can be raised.
+/// Waits until the node is ready for clients. A single node is usually ready at once. In a cluster, a node waits for a
+/// controller. With old data, it may also have to wait until the feature level can be raised.
 async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
     let mut last_notice = tokio::time::Instant::now();
     let mut last_obstacle = None;
@@ -327,7 +329,8 @@ fn log_ready(banner: &Banner, node: &Node) {
     );
 }
 
-/// Reminds operators of a cluster that is changing over to the last step.
+/// Logs a warning every hour that security is not enforced, to remind operators who are securing a running cluster of
+/// the last step.
 async fn warn_without_enforcement() {
     let mut hours = tokio::time::interval(ENFORCEMENT_WARNING);
     loop {

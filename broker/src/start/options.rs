@@ -24,7 +24,8 @@ use highwater_storage::store::Options;
 use super::limits::{CACHED_SEGMENTS, INDEX_BYTES, ROW_MEMORY_PART};
 use super::ports::KafkaPorts;
 
-/// The buffers whose default sizes shrink with the memory of the process. No setting here may decide what is valid.
+/// The settings for buffers whose default sizes shrink with the memory of the process. This list must not contain a
+/// setting that affects which requests are valid.
 const MEMORY_SETTINGS: [Setting<i64>; 2] = [LOG_CLEANER_DEDUPE_BUFFER_SIZE, REMOTE_CACHE_BYTES];
 
 pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>, clocks: &Clocks) -> NodeOptions {

@@ -61,7 +61,8 @@ pub(super) async fn listen_for_peers(
     }
 }
 
-/// Listens on the address of a single node, so that a cluster which has lost this node can tell it. The node also works without that.
+/// Listens on the peer address of a single node, so that a cluster which has lost this node can notify it. Returns
+/// `None` if the address is not available; the node also works without it.
 pub(super) async fn listen_as_single_node(kafka: &KafkaPorts, address: &str) -> Option<TcpListener> {
     let socket = match TcpListener::bind(address).await {
         Ok(socket) => socket,

@@ -22,7 +22,7 @@ pub struct Running {
     pub(super) banner: Banner,
     pub(super) server: Arc<Server>,
     pub(super) node_threads: NodeThreads,
-    /// Those of the node and of events.
+    /// The node's background threads, and the thread that writes events.
     pub(super) threads: Vec<std::thread::JoinHandle<()>>,
     pub(super) audit_thread: std::thread::JoinHandle<()>,
     pub(super) stopping: watch::Sender<bool>,

@@ -35,15 +35,18 @@ use highwater_storage::policy::FlushTime;
 const EXIT_FATAL: i32 = 70;
 /// How often a node's timers are checked.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
-/// A node that has missed this many of these checks, those of 10 s, is stuck.
+/// A node counts as stuck once it has missed this many timer ticks, which is 10 s.
 const MAX_MISSED_TICKS: u32 = 200;
-/// It says so for this many more, and then stops its heartbeats.
+/// The number of further ticks for which a stuck node reports its state in heartbeats, before it stops sending them.
 const LAST_HEARTBEAT_TICKS: u32 = 20;
-/// A flush must seem stuck at this many checks in a row. After a pause of the whole process, any flush does for a moment.
+/// The number of consecutive checks at which a flush must appear stuck before it counts as stuck. After a pause of the
+/// whole process, any flush appears stuck for a moment.
 const STUCK_FLUSH_TICKS: u32 = 5;
-/// After a flush of at most so many logs, the flusher runs their steps itself. Waking a worker would take longer.
+/// After a flush of at most this many logs, the flusher thread runs their Raft steps itself, because waking a worker
+/// would take longer.
 const SMALL_FLUSH_LOGS: usize = 6;
-/// Otherwise each task runs so many, which share their writes to the sockets.
+/// The number of replicas whose Raft steps one worker task runs after a large flush. The steps of one task share their
+/// writes to the sockets.
 const STEPS_PER_TASK: usize = 64;
 /// How often to check for background work.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
@@ -52,10 +55,11 @@ const READER_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often to look for compressed batches whose timestamps are not known yet.
 const TIMESTAMP_INTERVAL: Duration = Duration::from_secs(1);
-/// Niceness of the thread that decompresses them: work that clients wait for comes first.
+/// The niceness of the thread that decompresses batches to find their timestamps. Work that clients wait for has
+/// priority.
 const TIMESTAMP_NICENESS: i32 = 5;
 
-/// How often the jobs of the bucket are looked after without being woken.
+/// How often the tiering thread runs the bucket's jobs if nothing wakes it earlier.
 const TIERING_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Compaction sleeps in steps of this length, and checks after each whether the node is stopping.
@@ -71,19 +75,22 @@ const IDLE_SYNC: Duration = Duration::from_secs(5);
 /// records: an operator who frees space is waiting.
 const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Segment bytes are verified again before they are sent, if the last check was longer ago than this (at most twice as
-/// long).
+/// How long verified segment bytes are trusted. They are verified again before they are sent once their last check is
+/// between one and two of these intervals old.
 const TRUST_ROUND: Duration = Duration::from_secs(300);
 
-/// How often one partition gets a start point.
+/// The interval at which the node saves a start point for one of its partitions. A start point lets a restart read only
+/// the end of the active segment.
 const START_POINT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How often the journal overwrites its old entries, which may have been deleted from their logs.
 const JOURNAL_ERASURE: Duration = Duration::from_secs(600);
-/// How long after a start it first does that. With the whole interval, a node that restarts often never would.
+/// How long after a start the journal first overwrites its old entries. If it waited for the full interval, a node that
+/// restarts often would never overwrite them.
 const FIRST_JOURNAL_ERASURE: Duration = Duration::from_secs(60);
 
-/// The memory is measured again before clients at 32 Gbit/s could fill what is free, within these bounds.
+/// The assumed maximum rate at which clients can fill memory, which is 32 Gbit/s. Memory is measured again before the
+/// free memory could fill at this rate, but within the shortest and longest intervals.
 const FASTEST_BYTES_PER_MS: usize = 4_000_000;
 const SHORTEST_MEMORY_INTERVAL: Duration = Duration::from_millis(20);
 const LONGEST_MEMORY_INTERVAL: Duration = Duration::from_millis(500);
@@ -101,7 +108,8 @@ pub(crate) struct NodeThreads {
     budget: Arc<Budget>,
     fetch_sessions: Arc<Sessions>,
     stopping: Arc<AtomicBool>,
-    /// Rounds of the heartbeat thread since every replica had its tick. Time would also pass while the whole process is paused.
+    /// The number of rounds of the heartbeat thread since all replicas last got their tick. Rounds are counted instead
+    /// of time, because time also passes while the whole process is paused.
     missed_ticks: Arc<AtomicU32>,
     retention_check: Duration,
     linger: Option<Duration>,
@@ -220,7 +228,7 @@ impl NodeThreads {
         }
     }
 
-    /// Leaves the steps of Raft and the writes to sockets to the workers, so that the next flush can begin.
+    /// Runs the Raft steps and socket writes of flushed replicas on worker tasks, so that the next flush can begin.
     fn step_on_workers(&self, mut replicas: FlushedReplicas) {
         while let Some(group) = replicas.take(STEPS_PER_TASK) {
             let notifiers = Arc::clone(&self.notifiers);
@@ -271,7 +279,8 @@ impl NodeThreads {
         }
     }
 
-    /// Writes segments to the device as they grow. Maintenance would leave them waiting while it prepares a journal file.
+    /// Runs the thread that writes segments back to the device as they grow. The maintenance thread cannot do this,
+    /// because it would delay the writes while it prepares a journal file.
     fn write_back(&self) {
         while !self.is_stopping() {
             if !self.node.write_back() {
@@ -299,7 +308,8 @@ impl NodeThreads {
         self.notifiers.reader.notify();
     }
 
-    /// Measures the memory, and resizes all that follows it. This has a thread of its own, which never waits for a disk.
+    /// Runs the thread that measures memory use, and resizes the caches and buffers that depend on it. It is a separate
+    /// thread so that it never waits for a disk.
     fn memory(&self) {
         while !self.is_stopping() {
             memory::measure(self.node.store().open_file_count());
@@ -344,7 +354,8 @@ impl NodeThreads {
         }
     }
 
-    /// Runs the jobs of the bucket. It reads and checks what they upload, and other threads send it.
+    /// Runs the thread for the bucket's jobs. This thread reads and verifies the data to upload, and other threads send
+    /// it.
     fn tiering(&self) {
         let mut tiering = Tiering::default();
         let mut actions = Actions::default();
@@ -404,7 +415,8 @@ impl NodeThreads {
         }
     }
 
-    /// Returns how long producers have waited so far, for the next call.
+    /// Records a sample of the disk load for metrics. Returns the total time that producers have waited so far, which
+    /// the next call takes as `waited_before`.
     fn sample_disk_load(&self, waited_before: Duration) -> Duration {
         let waited = self.admission.waited();
         let queue = self.node.store().disk_queue();
@@ -413,7 +425,8 @@ impl NodeThreads {
         waited
     }
 
-    /// Clients would otherwise wait for their time limits before they look for the new leaders.
+    /// Closes the node's Kafka ports and disconnects its clients. Otherwise, clients would wait for their timeouts
+    /// before they look for the new leaders.
     fn close_ports(&self) -> ClosedPorts {
         ClosedPorts::close(&self.kafka_addresses).unwrap_or_else(|error| {
             tracing::warn!(%error, "failed to disconnect the clients of this node");
@@ -499,7 +512,8 @@ impl NodeThreads {
         self.notifiers.cleaner.notify();
     }
 
-    /// Returns a function that sleeps as long as so many bytes may take. A new rate applies to a running compaction, too.
+    /// Returns the rate limiter for compaction: a function that takes a number of bytes, and sleeps for as long as the
+    /// configured rate requires. A changed rate also applies to a running compaction.
     fn cleaner_throttle(&self) -> impl FnMut(u64) -> Result<(), StorageError> {
         let mut owed_bytes = 0.0;
         let mut step_bytes = self.cleaner_step_bytes();
@@ -527,7 +541,7 @@ impl NodeThreads {
     }
 }
 
-/// Ends the process, once the file of events says why.
+/// Exits the process with the fatal exit status, after the reason has been written to the events file.
 fn exit() -> ! {
     if let Some(events) = events::current() {
         events.write_last();

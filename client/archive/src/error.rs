@@ -9,7 +9,7 @@ pub type Result<T> = std::result::Result<T, Error>;
 
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
-    /// The topic does not continue the table. A person has to decide.
+    /// There is a gap between the table's offsets and the topic's log. A person has to decide how to continue.
     #[error("{0}")]
     Gap(Gap),
     /// Something was unavailable for longer than the caller waits.

@@ -4,10 +4,11 @@ use std::fmt;
 
 use highwater_iceberg::LostRange;
 
-/// The ranges that a message lists.
+/// The maximum number of offset ranges that a message lists.
 const SHOWN_RANGES: usize = 5;
 
-/// Why a topic does not continue a table. `Display` states the facts, and gives no advice.
+/// A discontinuity between the offsets that a table has archived and the topic's log. `Display` states the facts, and
+/// gives no advice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Gap {
     /// The table lacks these offsets, and the topic no longer has them.
@@ -16,7 +17,7 @@ pub enum Gap {
     Truncated { topic: String, ranges: Vec<LostRange> },
     /// The topic has a batch at these offsets whose records cannot be decoded.
     Unreadable { topic: String, range: LostRange, reason: String },
-    /// It is another topic, of the same name.
+    /// The topic was replaced by another one with the same name.
     Replaced { topic: String, evidence: String },
 }
 

@@ -9,13 +9,13 @@ use tokio::time::Instant;
 
 use crate::error::{Error, Result};
 
-/// A shorter outage, such as an election, is not reported.
+/// How long an outage must last before it is reported. A shorter one, such as a leader election, is not.
 const FIRST_REPORT: Duration = Duration::from_secs(2);
 const NEXT_REPORT: Duration = Duration::from_secs(60);
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-/// How long to wait, and where messages for people go.
+/// How long to keep retrying during an outage, and where to send messages about it.
 #[derive(Clone)]
 pub struct RetryPolicy {
     max_wait: Option<Duration>,
@@ -26,12 +26,13 @@ pub struct RetryPolicy {
 pub(crate) struct Outage {
     what: &'static str,
     since: Option<Instant>,
-    /// How long it had lasted at the last report.
+    /// The duration of the outage when it was last reported.
     reported: Option<Duration>,
 }
 
 impl RetryPolicy {
-    /// Without `max_wait`, it waits for ever.
+    /// Creates a policy that retries for up to `max_wait`, or forever if that is `None`. `say` receives the messages
+    /// for the user.
     pub fn new(max_wait: Option<Duration>, say: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self { max_wait, say: Arc::new(say) }
     }
@@ -40,7 +41,7 @@ impl RetryPolicy {
         (self.say)(message);
     }
 
-    /// Repeats a call while its error may pass.
+    /// Retries a call for as long as its error is transient, up to the policy's maximum wait.
     pub(crate) async fn run<T, E: Into<Error>>(
         &self,
         what: &'static str,

@@ -127,7 +127,8 @@ impl ChangeArguments {
     }
 }
 
-/// Fails unless the bucket has all that it should. `result` and `sentence` say that it has, for JSON and for people.
+/// Prints the report of a backup check, and fails if the backup is incomplete. On success, `result` is the result in
+/// the JSON output and `sentence` is the message for people.
 fn print_check(report: &BackupReport, is_json: bool, result: &str, sentence: &str) -> Result<(), Failure> {
     if is_json {
         show::object(report, if report.is_complete() { result } else { "incomplete" })?;

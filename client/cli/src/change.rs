@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::failure::Failure;
 use crate::output;
 
-/// A difference, and the step that removes it.
+/// One difference between a file and the cluster or the schema registry, with the step that resolves it.
 pub(crate) struct Change<Step> {
     pub(crate) action: Action,
     /// `topic`, `settings`, `group`, `user`, `member`, `acl`, `quota`, `limit`, `subscription`, `schema`, `schema_config` or `schema_mode`.
@@ -31,7 +31,8 @@ pub(crate) struct Detail {
     pub(crate) to: Option<String>,
 }
 
-/// Prints changes. A reader that has gone must not look like a success.
+/// Prints the planned changes. Except in a dry run, a closed standard output is an error, so that the aborted command
+/// does not look like a success.
 pub(crate) fn show<Step>(changes: &[Change<Step>], is_json: bool, is_dry_run: bool) -> Result<(), Failure> {
     let shown = changes.iter().try_for_each(|change| match is_json {
         true => output::object(&change.object(is_dry_run)),

@@ -10,13 +10,16 @@ use highwater_text::providers::{self, Providers};
 use crate::failure::Failure;
 use crate::input;
 
-/// Java writes these as they are here, other clients with `schema.registry.` before them.
+/// The properties for logging in to the schema registry. Java clients use these names as they are; other clients prefix
+/// them with `schema.registry.`.
 const REGISTRY_LOGIN: [&str; 3] = ["basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.token"];
 
-/// The command would trust a broker that the file says not to trust.
+/// The property for a certificate revocation list. It is unsupported and rejected, because ignoring it could make the
+/// command trust a revoked broker certificate.
 const REVOCATION_LIST: &str = "ssl.crl.location";
 
-/// Properties without effect here, whose writer would expect other records or another connection.
+/// Unsupported properties that cause a warning, because a user who sets them would expect different records or a
+/// different connection.
 const NOTABLE: [&str; 5] =
     ["interceptor.classes", "partitioner.class", "ssl.cipher.suites", "ssl.enabled.protocols", "transactional.id"];
 
@@ -32,14 +35,15 @@ pub(crate) struct ClientProperties {
 /// A property for the schema registry.
 #[derive(Clone)]
 pub(crate) struct RegistryProperty {
-    /// Without `schema.registry.` before it.
+    /// The property's name, without the prefix `schema.registry.`.
     pub(crate) name: String,
-    /// A placeholder without a value fails only the commands that use the registry.
+    /// The value, or an error if a placeholder in it could not be resolved. The error fails only the commands that use
+    /// the registry.
     pub(crate) value: Result<String, String>,
     pub(crate) is_flag: bool,
 }
 
-/// The values may be passwords.
+/// Prints only the property names, because the values may be passwords.
 impl std::fmt::Debug for ClientProperties {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         to.debug_list().entries(self.all().map(|(key, _)| key)).finish()
@@ -66,7 +70,7 @@ impl ClientProperties {
         Ok(Self { of_file, of_flags, of_registry })
     }
 
-    /// Returns those of the file, then those of flags.
+    /// Returns all properties: first those from the file, then those from `-X` flags.
     pub(crate) fn all(&self) -> impl DoubleEndedIterator<Item = &(String, String)> {
         self.of_file.iter().chain(&self.of_flags)
     }
@@ -90,8 +94,8 @@ fn resolve_known(properties: Vec<(String, String)>, providers: &Providers) -> Re
     Ok(resolved)
 }
 
-/// Names that mean nothing here are allowed, because Kafka's clients have more; but not those that differ from a known one
-/// in a single letter.
+/// Reads a client properties file. Unknown names are allowed, because Kafka's clients have more properties, but a name
+/// that differs from a known one in a single letter is rejected as a typo.
 fn read_file(file: &Path) -> Result<Vec<(String, String)>, Failure> {
     let wrong = |reason: String| Failure::Usage(format!("{}: {reason}", file.display()));
     let text = highwater_text::file::read(file).map_err(|error| input::unreadable(file, &error))?;

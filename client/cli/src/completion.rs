@@ -25,7 +25,7 @@ pub struct CompletionArguments {
     shell: clap_complete::Shell,
 }
 
-/// What the cluster is asked for.
+/// The kind of names that shell completion fetches from the cluster.
 #[derive(Clone, Copy)]
 enum Names {
     Topics,
@@ -49,7 +49,8 @@ pub fn complete_if_asked(program: fn() -> Command) {
     CompleteEnv::with_factory(|| with_completers(program(), "", program)).var(VARIABLE).complete();
 }
 
-/// `verb` is the first word of the command, or empty for the program itself.
+/// Adds completers that fetch names from the cluster to the arguments of a command and its subcommands. `verb` is the
+/// first word of the command, or empty for the program itself.
 fn with_completers(command: Command, verb: &str, program: fn() -> Command) -> Command {
     let command = command.mut_args(|argument| {
         let Some(names) = Names::of(verb, &argument) else { return argument };
@@ -66,7 +67,8 @@ fn value_name(argument: &Arg) -> &str {
     argument.get_value_names().and_then(<[_]>::first).map_or("", |name| name.as_str())
 }
 
-/// A cluster that does not answer gives none, and no message.
+/// Fetches the names that begin with `typed` from the cluster. If the cluster does not answer, returns no candidates
+/// and prints nothing.
 fn candidates(program: Command, names: Names, typed: &OsStr, suffix: &str) -> Vec<CompletionCandidate> {
     let Some(connect) = typed_connection(program).filter(|connect| !connect.needs_prompt()) else { return Vec::new() };
     let ask = async { names.list(&connect.client().await?.admin()).await };
@@ -92,7 +94,8 @@ fn typed_connection(program: Command) -> Option<Connect> {
     Connect::from_arg_matches(matches).ok()
 }
 
-/// Bash inserts a candidate without quotes, and any client can choose the id of a group.
+/// Whether a name is safe to insert into a command line unquoted. Bash inserts completions without quotes, and any
+/// client can choose the id of a group.
 fn is_plain_word(name: &str) -> bool {
     !name.starts_with('-') && name.chars().all(|letter| letter.is_alphanumeric() || "._-+/@".contains(letter))
 }

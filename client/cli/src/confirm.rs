@@ -4,7 +4,8 @@ use std::io::{BufRead, IsTerminal};
 
 use crate::failure::Failure;
 
-/// Succeeds with `--yes` or after a yes at the terminal. `what` begins with a verb, as in "delete topic t".
+/// Asks the user to confirm a destructive action. Succeeds with `--yes`, or if the user answers yes at the terminal.
+/// `what` begins with a verb, as in "delete topic t".
 pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
     if yes {
         return Ok(());
@@ -29,7 +30,8 @@ pub(crate) fn deletion(warnings: &[String], what: &str, yes: bool) -> Result<(),
     destruction(what, yes || warnings.is_empty())
 }
 
-/// Prints the warnings about a change that destroys nothing. If there are any, a terminal asks, and a script goes on.
+/// Prints the warnings about a non-destructive change. If there are any, asks for confirmation at a terminal; without a
+/// terminal, it continues.
 pub(crate) fn despite(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
     warn(warnings);
     destruction(what, yes || warnings.is_empty() || !has_terminal())

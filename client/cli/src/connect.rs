@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::{password, saved_login};
 
 const BOOTSTRAP: &str = "bootstrap.servers";
-/// Stands for the CAs of the operating system.
+/// The value of `--tls` that selects the operating system's CA certificates.
 pub(crate) const SYSTEM: &str = "system";
 /// The heading of these flags in `--help`.
 pub(crate) const HEADING: &str = "Connection";
@@ -70,7 +70,7 @@ pub(crate) struct Connect {
 }
 
 impl Connect {
-    /// Returns the same for another cluster.
+    /// Returns a copy of these connection options with another bootstrap address.
     pub(crate) fn to(&self, bootstrap: &str) -> Self {
         Self { bootstrap: Some(bootstrap.to_owned()), ..self.clone() }
     }
@@ -114,7 +114,8 @@ impl Connect {
         Ok(is_in_directory || self.properties()?.all().any(|(key, _)| key.starts_with("ssl.key")))
     }
 
-    /// Flags win over variables, and these over the file.
+    /// Returns a client builder with the given connection options, without a saved login. Flags override environment
+    /// variables, which override the properties file.
     pub(crate) fn builder_as_given(&self) -> Result<ClientBuilder, Failure> {
         let ClientProperties { of_file: from_file, of_flags, .. } = self.properties()?;
         self.check_flags()?;
@@ -174,7 +175,7 @@ impl Connect {
         Ok(())
     }
 
-    /// Whether the login was named for this very command.
+    /// Whether the user or the token file was given as a flag of this command, rather than by an environment variable.
     pub(crate) fn is_login_a_flag(&self) -> bool {
         self.is_user_a_flag() || is_flag(self.token_file.as_ref(), "HIGHWATER_TOKEN_FILE")
     }
@@ -325,7 +326,7 @@ pub(crate) fn unused_security(properties: &[(String, String)], builder: &ClientB
     warnings
 }
 
-/// Returns what the value of `--tls` stands for.
+/// Returns the TLS configuration for a value of `--tls`: `system`, a CA file or a directory.
 pub(crate) fn tls_of(path: &Path) -> Tls {
     match path {
         system if system.as_os_str() == SYSTEM => Tls::system(),
@@ -340,7 +341,7 @@ fn is_flag(value: Option<&impl AsRef<OsStr>>, variable: &str) -> bool {
     value.is_some() && value != std::env::var_os(variable).as_deref()
 }
 
-/// Returns a file that is named. Scripts set variables to nothing.
+/// Returns the path unless it is empty. Scripts often set a variable to the empty string to mean unset.
 fn given(file: Option<&PathBuf>) -> Option<&PathBuf> {
     file.filter(|file| !file.as_os_str().is_empty())
 }

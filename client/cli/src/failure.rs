@@ -20,7 +20,7 @@ pub(crate) enum Failure {
     /// A topic, group, broker or file does not exist.
     #[error("{0}")]
     NotFound(String),
-    /// The time is over.
+    /// A timeout has expired.
     #[error("{0}")]
     TimedOut(String),
     /// The signal with this number has arrived. The exit status is the one that a shell reports for it.
@@ -37,7 +37,7 @@ impl Failure {
         Self::Error(text.into())
     }
 
-    /// Puts a place or a name before the message.
+    /// Prefixes the message with context, such as a file location or a name.
     pub(crate) fn about(mut self, what: impl std::fmt::Display) -> Self {
         if let Self::Error(text)
         | Self::Usage(text)

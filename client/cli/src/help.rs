@@ -74,7 +74,8 @@ fn laid_out(command: Command) -> Command {
     with_whole_examples(with_connection_last(command)).mut_subcommands(laid_out)
 }
 
-/// An example that clap has wrapped cannot be copied into a shell. It does not wrap the text of a template.
+/// Moves a command's examples from its after-help into its help template, which clap does not wrap. A wrapped example
+/// could not be copied into a shell.
 fn with_whole_examples(command: Command) -> Command {
     let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
@@ -89,7 +90,8 @@ fn with_whole_examples(command: Command) -> Command {
     command.help_template(template).after_help(prose.join(" ").trim().to_owned())
 }
 
-/// clap orders the headings by their first flag, and `mut_arg` moves a flag to the end.
+/// Moves the connection flags to the end of a command's help. This works because clap orders headings by their first
+/// flag, and `mut_arg` moves a flag to the end.
 fn with_connection_last(mut command: Command) -> Command {
     let flags = command.get_arguments().filter(|flag| flag.get_help_heading() == Some(connect::HEADING));
     let ids: Vec<_> = flags.map(|flag| flag.get_id().clone()).collect();
@@ -107,7 +109,8 @@ fn add_examples(program: &mut Command, path: &str, text: String) {
     *command = std::mem::take(command).after_help(text);
 }
 
-/// clap has no headings for commands. So it lays out each group as a program of its own, which also wraps the lines.
+/// Builds the top-level help template, with the commands grouped under headings. clap has no headings for subcommands,
+/// so each group is rendered as a program of its own, which also wraps its lines.
 fn template(program: &Command) -> StyledStr {
     let header = program.get_styles().get_header();
     let mut text = "{about}\n\n{usage-heading} {usage}\n".to_owned();

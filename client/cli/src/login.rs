@@ -95,7 +95,8 @@ pub(crate) async fn log_out(LogoutArguments { connect }: LogoutArguments) -> Res
     Ok(())
 }
 
-/// Asks the cluster for its provider. The Kafka port says nothing before a login.
+/// Fetches the single sign-on provider and client from the cluster's HTTP port. The Kafka port reveals nothing before
+/// authentication.
 async fn device_client(arguments: &LoginArguments, builder: &ClientBuilder) -> Result<DeviceClient, Failure> {
     let url = match &arguments.url {
         Some(url) => without_page(url).to_owned(),
@@ -110,7 +111,7 @@ async fn device_client(arguments: &LoginArguments, builder: &ClientBuilder) -> R
     offer.device.ok_or_else(|| Failure::error(format!("{url} has no single sign-on: set sso.client.id on its nodes")))
 }
 
-/// People copy the address out of their browser.
+/// Removes the fragment and `/console` from a URL, because people copy the console's address from their browser.
 fn without_page(url: &str) -> &str {
     let url = url.split_once('#').map_or(url, |(before, _)| before).trim().trim_end_matches('/');
     url.strip_suffix("/console").unwrap_or(url)

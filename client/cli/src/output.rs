@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::failure::Failure;
 
-/// Characters of a text from a record that a table shows.
+/// The maximum number of characters of a record's text that a table cell shows.
 pub(crate) const CELL_CHARACTERS: usize = 250;
 
 /// Writes lines of text, without control characters. A name in them needs [`escaped`], or it could add a line.

@@ -17,17 +17,17 @@ pub(crate) const CLEAR: &str = "\r\x1b[K";
 /// Counts finished items.
 #[derive(Clone, Default)]
 pub(crate) struct Progress {
-    /// `None` without a terminal.
+    /// The counters that the progress line shows, or `None` if standard error is not a terminal.
     counts: Option<Arc<Counts>>,
 }
 
 #[derive(Default)]
 struct Counts {
     done: AtomicU64,
-    /// 0 if it is not known.
+    /// The number of items still to do, or 0 if it is unknown.
     left: AtomicU64,
     done_bytes: AtomicU64,
-    /// 0 if it is not known.
+    /// The size of the whole input, or 0 if it is unknown.
     total_bytes: AtomicU64,
 }
 

@@ -41,7 +41,8 @@ impl Racks {
         }
     }
 
-    /// Returns the racks that have several of these replicas, and without which the rest is no majority.
+    /// Returns the racks that hold several of the replicas on `brokers`, and whose failure would leave the partition
+    /// without a quorum.
     fn needed(&self, brokers: &[i32]) -> BTreeSet<&str> {
         let racks: Vec<&str> = brokers.iter().filter_map(|broker| self.0.get(broker)).map(String::as_str).collect();
 

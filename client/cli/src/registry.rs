@@ -17,7 +17,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 
 const VARIABLE: &str = "HIGHWATER_REGISTRY";
-/// How long the HTTP port of a bootstrap server may take to name its cluster.
+/// The timeout for asking a bootstrap server's HTTP port which cluster it belongs to.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 type Properties = Vec<(String, String)>;
@@ -70,7 +70,8 @@ impl RegistryFlags {
         self.open_with(connect, false).await
     }
 
-    /// Returns the registry of a command that talks to nothing else. So a login among its flags is meant for the registry.
+    /// Opens the registry for a command that does not also talk to Kafka. Credentials given as flags are therefore
+    /// meant for the registry.
     pub(crate) async fn open_alone(&self, connect: &Connect) -> Result<Registry, Failure> {
         self.open_with(connect, connect.is_login_a_flag()).await
     }
@@ -96,8 +97,8 @@ impl RegistryFlags {
         Ok(with_properties(builder, &properties, prober.login())?.build()?)
     }
 
-    /// `-X` wins over the flag, and that over the file. A property belongs to a URL that was named: those of the file only to
-    /// the file's own URL, if it has one.
+    /// Chooses the registry's URL and properties. A URL from `-X` overrides the flag, which overrides the file.
+    /// Properties apply only if a URL was given, and those of a file that has its own URL apply only to that URL.
     pub(crate) fn url_and_properties(&self, all: &[RegistryProperty]) -> Result<(Option<String>, Properties), Failure> {
         let (flags, file): (Vec<_>, Vec<_>) = all.iter().partition(|property| property.is_flag);
         let of_file = last_url(&file)?;

@@ -19,12 +19,12 @@ impl StopSignals {
         signals.collect::<Result<_, _>>().map(Self)
     }
 
-    /// Whether one has arrived.
+    /// Whether a stop signal has arrived.
     pub(crate) fn have_arrived(&mut self) -> bool {
         self.0.iter_mut().any(|(_, signal)| signal.recv().now_or_never().is_some())
     }
 
-    /// Waits for the next one, and returns its number.
+    /// Waits for the next stop signal, and returns its number.
     pub(crate) async fn arrival(&mut self) -> u8 {
         let arrivals =
             self.0.iter_mut().map(|(kind, signal)| Box::pin(signal.recv().map(|_| kind.as_raw_value() as u8)));

@@ -32,7 +32,8 @@ impl TopicCodecs {
         Ok(&self.topics[topic])
     }
 
-    /// A context in the registry's URL wins over the topic's setting.
+    /// Returns the schema context that a topic's setting names, if any. Returns `None` if the registry's URL has a
+    /// context, which takes precedence.
     async fn context(&self, topic: &str) -> Result<Option<String>, Failure> {
         if self.registry.context().is_some() {
             return Ok(None);

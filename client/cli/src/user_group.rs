@@ -145,7 +145,8 @@ impl MemberArguments {
     }
 }
 
-/// ACLs may be older than their group, and have had no effect so far.
+/// Prints a note if ACLs already name a new user group. They may be older than the group, and have had no effect until
+/// now.
 async fn mention_acls(admin: &Admin, name: &str) {
     let principal = format!("{GROUP}{name}");
     let filter = AclFilter { principal: Some(principal.clone()), ..AclFilter::default() };

@@ -12,7 +12,7 @@ use crate::record::CliRecord;
 
 const NOW_MS: i64 = 1_800_000_000_000;
 
-/// What a form makes of an input, or a part of its error.
+/// The expected result of parsing a test input: the value, or a substring of the error message.
 type Expected<T> = Result<T, &'static str>;
 
 fn check<T: PartialEq + std::fmt::Debug>(input: &str, actual: Result<T, String>, expected: Expected<T>) {

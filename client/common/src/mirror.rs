@@ -9,14 +9,16 @@ use highwater_client::admin::{
 
 use crate::{units, wording};
 
-/// The reason of a promotion that waits only for its last pass over the registry.
+/// The reason that a promotion reports while it only waits for its final pass over the source's schema registry.
 pub const READS_REGISTRY: &str = "the registry of the source is still being read";
 
-/// A partition with less lag has caught up. While producers write, it is never 0 everywhere at once.
+/// The time lag below which a mirrored partition counts as caught up. While producers write, the lag is never 0 in all
+/// partitions at once.
 const CAUGHT_UP_MS: i64 = 1000;
-/// A source that has said nothing for this long may have got records since.
+/// How long a partition without lag still counts as caught up while its source does not respond. After that, the source
+/// may have received new records.
 const SILENT_MS: i64 = 3000;
-/// More lag is worth a warning.
+/// The time lag above which a mirror gets a warning.
 const FAR_BEHIND_MS: i64 = 10 * 60 * 1000;
 
 /// What a finding is about.
@@ -48,7 +50,7 @@ pub enum MirrorState {
 }
 
 impl MirrorState {
-    /// Returns the word for it.
+    /// Returns the name of the state.
     pub fn name(self) -> &'static str {
         match self {
             Self::Mirrored(state) => state.name(),

@@ -1,6 +1,7 @@
 //! The keys of a node's configuration file that are not settings of Kafka. A node reads them at its start.
 
-/// As written in the file. In variables, `__` replaces the dot.
+/// The keys of a node's configuration file that are not Kafka settings, as written in the file. In environment
+/// variables, `__` replaces the dot.
 pub const KEYS: &[&str] = &[
     "audit.events",
     "audit.to",

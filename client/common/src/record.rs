@@ -42,7 +42,7 @@ impl From<ConsumerRecord> for CliRecord {
 }
 
 impl CliRecord {
-    /// Converts it for sending. Offset and leader epoch are left out: the broker assigns them.
+    /// Converts this record for the producer. Offset and leader epoch are left out, because the broker assigns them.
     pub fn into_record(self) -> Record {
         let mut record = Record::new(&*self.topic);
         if let Some(partition) = self.partition {
@@ -67,7 +67,8 @@ impl CliRecord {
     }
 }
 
-/// What it takes beside the schema and the JSON to encode a key or value as it was.
+/// The information, besides the schema and the JSON, that is needed to encode a key or value exactly as it was: the
+/// Protobuf message and the Avro union branches.
 #[derive(serde::Deserialize, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Choices {
     /// The full name of the Protobuf message.

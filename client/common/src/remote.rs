@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::silence::ANSWER_TIMEOUT;
 use crate::wording;
 
-/// The answers of several nodes. Those of Apache Kafka and of older releases are empty.
+/// What several nodes report about their tiered storage and backups. Apache Kafka and older releases report nothing.
 #[derive(Default, Debug)]
 pub struct Remote {
     /// The bucket of each node, if it was asked for.

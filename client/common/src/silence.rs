@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::wording;
 
-/// A broker that takes longer to answer a small request is silent.
+/// A broker that takes longer than this to answer a small request counts as unreachable.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long [`first_answer`] waits for a broker before it asks the next one, too.
 const ASK_NEXT: Duration = Duration::from_millis(500);
@@ -46,8 +46,8 @@ async fn why_silent(client: &Client, cluster: &ClusterDescription, broker: &Brok
     }
 }
 
-/// Repeats a request that any broker can answer while there is no answer, and returns the first. The client sends each to
-/// another broker, so a paused one delays the answer only a little.
+/// Sends a hedged request that any broker can answer: repeats it while no response has arrived, and returns the first
+/// response. The client sends each attempt to another broker, so a paused broker adds only a little latency.
 pub(crate) async fn first_answer<T, F: Future<Output = highwater_client::Result<T>>>(
     within: Duration,
     ask: impl Fn() -> F,

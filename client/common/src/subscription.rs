@@ -127,7 +127,8 @@ pub async fn replay_offsets(
     Ok(offsets)
 }
 
-/// Checks that every partition has the offset that a replay names. A larger number is rather a time, and would skip all records.
+/// Rejects a replay from an offset that is beyond the end of any partition. Such a number was probably meant as a
+/// timestamp, and would skip all records.
 pub fn check_replay(from: Position, offsets: &[CommittedOffset]) -> Result<(), String> {
     let Position::Offset(number) = from else { return Ok(()) };
     match offsets.iter().find(|commit| commit.offset < number) {

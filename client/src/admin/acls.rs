@@ -16,7 +16,7 @@ use crate::error::{Error, Kind, Result, check_code};
 const ANY: i8 = 1;
 
 impl Admin {
-    /// Returns the ACLs that a filter finds, in order.
+    /// Returns the ACLs that match a filter, sorted.
     pub async fn list_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),
@@ -96,7 +96,8 @@ impl Admin {
         only(self.delete_each_acl(std::slice::from_ref(filter)).await?)
     }
 
-    /// Deletes the ACLs that several filters find with one request, and returns the result of each filter.
+    /// Deletes the ACLs that match any of several filters with one request, and returns the deleted ACLs or an error
+    /// for each filter.
     pub async fn delete_each_acl(&self, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Acl>>>> {
         let request = DeleteAclsRequest { filters: filters.iter().map(deletion).collect() };
         let response = self.client.call_controller(&request).await?;

@@ -22,7 +22,8 @@ const CONTROLLER: &str = "__cluster_metadata";
 
 /// The feature whose level says which formats the brokers of a Highwater cluster use.
 pub const FORMATS: &str = "highwater.version";
-/// The feature whose level says which protocol transactions use. From level 2 on, each has an epoch of its own.
+/// The feature whose level selects the transaction protocol. From level 2 on, each transaction has its own producer
+/// epoch.
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// A cluster and its brokers.
@@ -145,7 +146,8 @@ impl Admin {
         features(self.client.call_any(&api_versions_request()).await?)
     }
 
-    /// Like [`Admin::describe_features`], for one broker. During an upgrade, brokers differ.
+    /// Like [`Admin::describe_features`], but asks one specific broker. During an upgrade, brokers support different
+    /// feature levels.
     pub async fn describe_broker_features(&self, broker: i32) -> Result<BTreeMap<String, Feature>> {
         features(self.client.call(broker, &api_versions_request()).await?)
     }
@@ -159,7 +161,7 @@ impl Admin {
         checked.needs(&self.client, Operation::Alter, "")
     }
 
-    /// Removes a broker that will not return from the cluster.
+    /// Unregisters a broker that has left the cluster permanently.
     pub async fn unregister_broker(&self, broker: i32) -> Result<()> {
         let response = self.client.call_controller(&UnregisterBrokerRequest { broker_id: broker }).await?;
         check_code(response.error_code, || format!("unregistering broker {broker}"), response.error_message.as_deref())

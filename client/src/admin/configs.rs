@@ -17,7 +17,7 @@ use super::{Admin, ChangeMode, TIMEOUT_MS};
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
-/// The resource type of the levels of a broker's log.
+/// Kafka's id of the BROKER_LOGGER resource type, whose settings are a broker's log levels.
 const BROKER_LOGGER: i8 = 8;
 /// The source of a setting that has its default value.
 const DEFAULT_SOURCE: i8 = 5;
@@ -29,7 +29,7 @@ pub enum ConfigResource {
     Topic(String),
     /// A broker, by id.
     Broker(i32),
-    /// The default of all brokers.
+    /// The cluster-wide default settings of all brokers.
     Cluster,
 }
 
@@ -42,7 +42,8 @@ impl ConfigResource {
         }
     }
 
-    /// Returns the part of a request that asks for these settings, or for all.
+    /// Returns this resource's entry in a DescribeConfigs request. It asks for the settings in `keys`, or for all
+    /// settings if that is `None`.
     fn to_describe(&self, keys: Option<&[String]>) -> DescribeConfigsResource {
         let (resource_type, resource_name) = self.parts();
         DescribeConfigsResource { resource_type, resource_name, configuration_keys: keys.map(<[String]>::to_vec) }
@@ -300,8 +301,9 @@ impl Admin {
 /// Internal methods of [`Admin`] that list the sources of settings.
 #[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
 pub trait AdminSynonymsExt {
-    /// Returns some settings of each topic as one broker sees them: first the value in force, and then that of each source, the
-    /// nearest first and under its name there.
+    /// Returns the settings in `keys` for each topic, as one broker sees them. Each list has the effective values
+    /// first, followed by their synonyms: the value from each config source, in order of precedence and under the name
+    /// that the source uses.
     async fn describe_topic_synonyms(
         &self,
         broker: i32,

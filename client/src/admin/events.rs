@@ -36,7 +36,7 @@ pub enum EventLevel {
 }
 
 impl EventLevel {
-    /// Returns the name that the log has: `INFO`, `WARN` or `ERROR`.
+    /// Returns the level's name as it appears in a node's log: `INFO`, `WARN` or `ERROR`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Info => "INFO",
@@ -51,7 +51,8 @@ impl EventLevel {
     }
 }
 
-/// Something that happened. Clients choose parts of its texts, which may have any characters.
+/// An event that one or more nodes have logged. Parts of its message and fields come from clients, and may contain any
+/// characters.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Event {
@@ -63,7 +64,8 @@ pub struct Event {
     pub level: EventLevel,
     /// What happened.
     pub message: String,
-    /// Names and values. A client's change has `resource`, `detail`, `principal`, `address` and `client`.
+    /// The event's structured fields, as names and values. An event about a change that a client made has `resource`,
+    /// `detail`, `principal`, `address` and `client`.
     pub fields: Vec<(String, String)>,
 }
 
@@ -76,7 +78,8 @@ pub struct EventQuery {
     limit: Option<usize>,
     /// The sequence number of the last event that each node has sent.
     cursors: BTreeMap<i32, i64>,
-    /// The time at which the first result began. A node that answers only later does not add older events.
+    /// The timestamp at which the first result began, if its limit cut off older events. A node that answers only a
+    /// later query is not asked for events before this time.
     begin_ms: Option<i64>,
     /// The newest events that were returned, to recognize them when further nodes send them too.
     returned: Vec<Event>,
@@ -216,7 +219,8 @@ impl Admin {
         Ok(BTreeMap::from_iter(answers.join_all().await))
     }
 
-    /// Returns all nodes, and lets the client learn their addresses. Does not wait long for one that hangs.
+    /// Returns all nodes of the cluster, and refreshes their addresses in the client's metadata. If a node does not
+    /// answer within a short timeout, the next one is asked.
     async fn find_nodes(&self) -> Result<ClusterDescription> {
         // Each request goes to the next node.
         let refresh = || self.client.refresh_metadata(Some(&[]), false);

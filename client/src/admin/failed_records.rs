@@ -28,11 +28,12 @@ pub struct FailedRecords {
     pub leader_epoch: Option<i32>,
     /// How often the records were delivered.
     pub attempts: u32,
-    /// When the last of the records was given up, in ms since 1970.
+    /// When the group stopped retrying the last of these records, in milliseconds since the Unix epoch.
     pub failed_at: Option<i64>,
     /// Why the records failed. It is empty unless the client may read the topic.
     pub reason: String,
-    /// If the broker has merged several ranges into this one: how many of its records have failed at most.
+    /// If the broker has merged several ranges into this one, an upper limit of the number of failed records in it.
+    /// Otherwise `None`.
     pub merged_records: Option<i64>,
     /// Whether the records block a push subscription, which keeps retrying them.
     pub is_blocking: bool,

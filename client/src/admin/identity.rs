@@ -8,7 +8,7 @@ use super::Admin;
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
-/// What the cluster knows about this client.
+/// This client's principal, groups and permissions, as the cluster sees them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Identity {
@@ -18,8 +18,8 @@ pub struct Identity {
     pub name: Option<String>,
     /// The principals of the client's groups: those of the cluster, and those of its token.
     pub groups: Vec<String>,
-    /// False if the client's token has no complete list of groups. Then every DENY for a group from tokens applies to
-    /// it.
+    /// Whether the client's list of groups is complete. If its token lacks a complete list, every DENY ACL for a group
+    /// that comes from tokens applies to the client.
     pub has_all_groups: bool,
     /// True for a super user, and where ACLs are not enforced.
     pub may_do_everything: bool,

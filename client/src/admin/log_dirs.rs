@@ -33,8 +33,8 @@ pub struct ReplicaSize {
 }
 
 impl Admin {
-    /// Returns the sizes of a broker's replicas. At Highwater, a client gets those of the topics that it may describe. Apache Kafka
-    /// demands DESCRIBE on the cluster.
+    /// Returns the sizes of a broker's replicas. Highwater returns the replicas of the topics that the client may
+    /// describe. Apache Kafka requires the DESCRIBE permission on the cluster.
     pub async fn replica_sizes(&self, broker: i32) -> Result<Vec<ReplicaSize>> {
         let response = match self.client.call(broker, &DescribeSizesRequest::default()).await {
             Err(error) if error.kind() == Kind::Protocol => {

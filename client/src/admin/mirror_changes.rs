@@ -18,7 +18,8 @@ use crate::error::{Result, check_code};
 /// Time limit for a change of a mirror. The node asks the source before it answers, for up to two minutes.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
-/// What a new mirror copies. A number is `None` if the source does not tell it, or if the mirror leaves such things out.
+/// A preview of what a new mirror would copy. A count is `None` if the source cluster does not report it, or if the
+/// mirror does not copy that kind of resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct MirrorPlan {
@@ -63,8 +64,8 @@ pub struct Promotion {
     pub outcome: PromotionOutcome,
     /// Why the topics are not promoted.
     pub reason: Option<String>,
-    /// The partitions that prevent the promotion. Once it is done, all partitions: the source has records that this
-    /// cluster lacks where [`PartitionEnd::is_complete`] is false.
+    /// The end offsets of the partitions that block the promotion, or of all partitions once the promotion is done.
+    /// Where [`PartitionEnd::is_complete`] is false, the source has records that this cluster lacks.
     pub ends: Vec<PartitionEnd>,
 }
 
@@ -150,17 +151,17 @@ impl Admin {
         Ok(self.change_mirror(request, "altering").await?.changed)
     }
 
-    /// Stops copying these topics, or the whole mirror if there are none.
+    /// Pauses the mirroring of these topics, or the whole mirror if `topics` is empty.
     pub async fn pause_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
         self.change_mirror(request(name, MirrorOperation::Pause, topics), "pausing").await.map(drop)
     }
 
-    /// Continues copying these topics, or the whole mirror if there are none.
+    /// Resumes the mirroring of these topics, or the whole mirror if `topics` is empty.
     pub async fn resume_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
         self.change_mirror(request(name, MirrorOperation::Resume, topics), "resuming").await.map(drop)
     }
 
-    /// Deletes these topics here, so that the mirror copies them again.
+    /// Deletes these mirrored topics in this cluster, so that the mirror copies them again from the source.
     pub async fn resync_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
         self.change_mirror(request(name, MirrorOperation::Resync, topics), "resyncing topics of").await.map(drop)
     }

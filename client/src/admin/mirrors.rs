@@ -116,7 +116,8 @@ impl MirroredPartition {
     }
 }
 
-/// Something about the source that an operator should know.
+/// A problem or notice about a mirror's source cluster, such as a resource that is not copied or will not work in this
+/// cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct MirrorFinding {
@@ -126,7 +127,7 @@ pub struct MirrorFinding {
     pub kind: String,
     /// The name of the resource that the finding is about.
     pub name: String,
-    /// What is the matter, and what to do.
+    /// A description of the problem, and how to fix it.
     pub message: String,
 }
 
@@ -209,7 +210,8 @@ fn mirror(described: DescribedMirror) -> Mirror {
     }
 }
 
-/// Returns a topic whose partitions no leader has reported yet.
+/// Converts a topic of a DescribeMirrors response. Its partitions have the state `Unknown` until the reports of their
+/// leaders are added.
 fn topic(described: described::MirroredTopic) -> MirroredTopic {
     let mut ends = described.copied_ends.into_iter();
     let mut partitions = Vec::new();

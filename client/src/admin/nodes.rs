@@ -17,13 +17,13 @@ use crate::error::{Result, check_code};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Nodes {
-    /// The node on which the controller leads, if there is one.
+    /// The id of the node that leads the controller's Raft group, if there is a leader.
     pub controller: Option<i32>,
     /// All nodes, ordered by id.
     pub nodes: Vec<NodeStatus>,
     /// The partitions that are moving or waiting to, ordered by topic and partition.
     pub moves: Vec<PartitionMove>,
-    /// The replicas that wait for an operator, ordered by topic and partition.
+    /// The replicas that are unusable until an operator acts, ordered by topic and partition.
     pub unusable_replicas: Vec<UnusableReplica>,
 }
 
@@ -33,7 +33,7 @@ pub struct Nodes {
 pub struct NodeStatus {
     /// Node id.
     pub id: i32,
-    /// HOST:PORT for other nodes, if it has one.
+    /// The `HOST:PORT` at which other nodes connect to this node, if it has such an address.
     pub peer_address: Option<String>,
     /// Rack, if it has one.
     pub rack: Option<String>,

@@ -48,7 +48,7 @@ pub struct ListedOffset {
     pub timestamp: i64,
 }
 
-/// What a leader is asked about one partition.
+/// One partition's lookup in a ListOffsets request: the timestamp to search for, and where to store the result.
 #[derive(Clone, Copy)]
 struct OffsetLookup {
     /// The index of this lookup's result in the list of results.
@@ -280,7 +280,7 @@ fn set_result(results: &mut [Result<ListedOffset>], slot: usize, result: Result<
     }
 }
 
-/// Returns whether another attempt may succeed. A topic or partition that does not exist is not waited for.
+/// Returns whether an offset lookup should be retried after this error. An unknown topic or partition is not retried.
 fn may_pass(error: &Error) -> bool {
     error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
 }

@@ -31,7 +31,7 @@ const LATEST: i64 = -1;
 pub struct Reassignment {
     /// The partition.
     pub partition: TopicPartition,
-    /// All brokers with a replica, the future ones first.
+    /// All brokers that have a replica during the reassignment, with those of the target assignment first.
     pub replicas: Vec<i32>,
     /// The brokers that are adding a replica.
     pub adding: Vec<i32>,

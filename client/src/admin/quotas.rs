@@ -14,10 +14,11 @@ use crate::error::{Result, check_code};
 /// New values of limits, by name. `None` removes a limit.
 type LimitChanges = BTreeMap<String, Option<f64>>;
 
-/// Whom a quota is for: names by type, which is `user`, `client-id` or `ip`. `None` stands for all without a quota of their own.
+/// The entity that a quota applies to, as a map from entity type (`user`, `client-id` or `ip`) to name. A name of
+/// `None` is the default entity, which covers everyone without a quota of their own.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
-/// The limits of one entity on each broker.
+/// The client quotas of one entity. Each broker enforces them separately.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Quota {
     /// The user, client id or address that the quota applies to.

@@ -67,7 +67,7 @@ pub enum BucketOwner {
     Foreign(Option<Uuid>),
 }
 
-/// How far the backup of a partition, or of the cluster's state, has come.
+/// The status of the backup of a partition, or of the cluster's state.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Backup {
@@ -91,7 +91,7 @@ pub struct RemotePartition {
     pub leader: i32,
     /// Whether the topic has `remote.storage.enable=true`.
     pub is_tiered: bool,
-    /// Whether the topic has `remote.log.copy.disable=true`, and so neither uploads nor backups.
+    /// Whether the topic has `remote.log.copy.disable=true`, which turns off both tiered uploads and backups.
     pub is_copy_disabled: bool,
     /// Whether the partition is being restored, and serves no clients yet.
     pub is_restoring: bool,
@@ -107,7 +107,7 @@ pub struct RemotePartition {
     pub objects: i32,
     /// The size of the sealed segments that are not tiered yet.
     pub waiting_bytes: i64,
-    /// How long a segment has been ready, without any being uploaded.
+    /// How long sealed segments have been waiting for their upload without any upload succeeding.
     pub waiting_for: Option<Duration>,
     /// The state of the partition's backup, if it gets one.
     pub backup: Option<Backup>,

@@ -79,7 +79,8 @@ pub struct RestoreOptions {
     pub skips_schemas: bool,
 }
 
-/// What the bucket has, or what a restore brings back.
+/// The result of a backup or restore operation: the backups that the bucket contains, or the topics that a restore
+/// recovers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct BackupReport {
@@ -89,7 +90,7 @@ pub struct BackupReport {
     pub clusters: Vec<ClusterBackup>,
     /// The deleted topics that can be restored, if backups were listed. For a restore, the topics that it brings back.
     pub topics: Vec<TopicBackup>,
-    /// What does not come back, and what else an operator should know.
+    /// Warnings for the operator, such as about resources that a restore does not recover.
     pub warnings: Vec<RestoreWarning>,
 }
 
@@ -195,7 +196,8 @@ impl Admin {
         self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await.map(report)
     }
 
-    /// Backs up all that was acknowledged before this call, and waits for it. [`BackupReport::is_complete`] tells whether that worked.
+    /// Backs up everything that was acknowledged before this call, and waits for the backup. Use
+    /// [`BackupReport::is_complete`] to check whether it succeeded.
     pub async fn back_up_now(&self) -> Result<BackupReport> {
         self.call_restore(request(RestoreOperation::BackUpNow, None)?, "backing up").await.map(report)
     }
@@ -277,8 +279,9 @@ impl Admin {
         result.needs(&self.client, Operation::Delete, name)
     }
 
-    /// Backs up a topic before records are deleted from it, which is the right that this needs. Returns the time to restore them at, in
-    /// ms since 1970, or `None` if the cluster makes no such backup.
+    /// Backs up a topic before records are deleted from it. This needs the DELETE permission on the topic. Returns the
+    /// time from which to restore those records, in milliseconds since the Unix epoch, or `None` if the cluster makes
+    /// no such backup.
     pub async fn back_up_topic(&self, name: &str) -> Result<Option<i64>> {
         let connection = self.client.controller_connection().await?;
         if connection.version(ApiKey::RestoreBackup).is_err() {
@@ -341,7 +344,8 @@ impl Admin {
     }
 }
 
-/// Whether the error is what an older release answers to an operation that needs only a permission on a topic.
+/// Returns whether the response has the error with which an older release rejects an operation that needs only a
+/// permission on a topic.
 fn is_from_older_release(response: &RestoreBackupResponse) -> bool {
     [ErrorCode::InvalidRequest, ErrorCode::ClusterAuthorizationFailed]
         .map(ErrorCode::number)

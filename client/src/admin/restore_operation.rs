@@ -23,9 +23,9 @@ pub enum RestoreOperation {
     Unpin = 8,
     /// Delete the backups of a topic from before a time.
     DeleteBackups = 9,
-    /// Tell how far the bucket has the partitions of a topic.
+    /// Report the offset up to which the bucket has a backup of each partition of a topic.
     Ends = 10,
-    /// Remove the findings of restores and promotions from health. It needs no bucket.
+    /// Remove the findings of restores and promotions from the cluster's health warnings. This needs no bucket.
     Dismiss = 11,
     /// Back up all that is acknowledged.
     BackUpNow = 12,

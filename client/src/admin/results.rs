@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::topics::missing_result;
 use crate::error::{Error, Kind, Result};
 
-/// Returns the result for each key, because brokers answer in any order.
+/// Sorts the results of a response into the order of `keys`, because brokers answer in any order. A key without a
+/// result gets an error.
 pub(super) fn in_order<K: Ord, R: Clone>(keys: &[K], results: Vec<R>, key_of: impl Fn(&R) -> K) -> Vec<Result<R>> {
     if let ([_], [_]) = (keys, results.as_slice()) {
         return results.into_iter().map(Ok).collect();
@@ -15,7 +16,7 @@ pub(super) fn in_order<K: Ord, R: Clone>(keys: &[K], results: Vec<R>, key_of: im
     keys.iter().map(|key| by_key.get(key).cloned().ok_or_else(missing_result)).collect()
 }
 
-/// Returns the result of a request about one thing.
+/// Returns the single result of a request that named only one resource, or an error if there is none.
 pub(super) fn only<T>(results: Vec<Result<T>>) -> Result<T> {
     results.into_iter().next().ok_or_else(missing_result)?
 }

@@ -27,7 +27,7 @@ use crate::topic_partition::TopicPartition;
 /// The type and the protocol type of a share group.
 const SHARE: &str = "share";
 
-/// How far a share group has come in a partition.
+/// A share group's start offset and lag in one partition.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub struct ShareGroupOffset {
@@ -113,8 +113,9 @@ impl Admin {
         Ok(offsets)
     }
 
-    /// Returns how many records wait for their time, by topic and partition. They are no lag. A record counts once the
-    /// group has come to it, and partitions without any are left out. Only Highwater has delayed records.
+    /// Returns the number of delayed records of a share group that are not due yet, by topic and partition. They do not
+    /// count as lag. A record is counted once the group has reached it, and partitions without delayed records are left
+    /// out. Only Highwater has delayed records.
     pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<TopicPartition, i64>> {
         let request = DescribeLagsRequest { share_group: group.to_owned(), ..Default::default() };
         let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;

@@ -33,7 +33,8 @@ pub struct Subscription {
     pub is_paused: bool,
     /// All settings in force, defaults included.
     pub settings: Vec<SubscriptionSetting>,
-    /// What the leaders do, by topic and partition. A partition whose leader did not answer is missing.
+    /// The delivery status of each partition, ordered by topic and partition. A partition whose leader did not answer
+    /// is missing.
     pub partitions: Vec<PartitionDelivery>,
     /// The nodes whose partitions are missing, each with the reason.
     pub unanswered: BTreeMap<i32, Error>,
@@ -65,7 +66,7 @@ pub struct SubscriptionSetting {
     pub is_secret: bool,
 }
 
-/// What the leader of a partition does for a subscription.
+/// The delivery status of a push subscription in one partition, as the partition's leader reports it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionDelivery {
@@ -75,7 +76,7 @@ pub struct PartitionDelivery {
     pub partition: i32,
     /// Node id of the leader.
     pub node: i32,
-    /// The state.
+    /// The state of delivery in this partition.
     pub state: DeliveryState,
     /// Since when the partition has had this state on this node, in milliseconds since the Unix epoch.
     pub since_ms: i64,
@@ -136,7 +137,8 @@ impl Admin {
         self.change_subscription(name, SubscriptionOperation::Alter, settings, mode.is_dry_run()).await
     }
 
-    /// Stops delivery. Requests that are on their way get another 5 s, and a partition has [`DeliveryState::Paused`] after them.
+    /// Pauses delivery. Requests in flight get another 5 s to finish, after which their partition has the state
+    /// [`DeliveryState::Paused`].
     pub async fn pause_subscription(&self, name: &str) -> Result<()> {
         self.change_subscription(name, SubscriptionOperation::Pause, &[], false).await.map(drop)
     }

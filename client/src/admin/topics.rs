@@ -106,7 +106,8 @@ impl Admin {
         Ok(self.topic_results(&names, results.collect(), "creating topic", Operation::Create))
     }
 
-    /// Returns the result for each topic, out of the names, codes and messages of a response.
+    /// Converts the names, error codes and messages of a response into one result for each topic, in the order of
+    /// `names`.
     fn topic_results(
         &self,
         names: &[String],
@@ -134,8 +135,8 @@ impl Admin {
         Ok(self.topic_results(names, results, "deleting topic", Operation::Delete))
     }
 
-    /// Deletes a topic like [`Self::delete_topic`]. Highwater 0.5.0 deletes a topic even if its last backup fails, and
-    /// this then returns why.
+    /// Deletes a topic like [`Self::delete_topic`], and returns the broker's warning, if any. Highwater 0.5.0 deletes a
+    /// topic even if its final backup fails, and the warning then gives the reason for that failure.
     pub async fn delete_topic_with_warning(&self, name: &str) -> Result<Option<String>> {
         let names = [name.to_owned()];
         let results = self.call_delete_topics(&names).await?;

@@ -11,10 +11,12 @@ use crate::error::Result;
 use crate::group::offsets::{LAST_VERSION_WITH_NAMES, offset_fetch_code, offset_fetch_group, offset_fetch_request};
 
 impl Admin {
-    /// Returns the groups whose offsets a transaction is about to change, in order, as far as this client may see them.
+    /// Returns the sorted ids of the groups with pending offset commits in a transaction, as far as this client may see
+    /// them.
     ///
-    /// Brokers do not say which transaction a group waits for. So a group that waits for another one is listed too, if both have
-    /// offsets in the same partition of `__consumer_offsets`.
+    /// Brokers do not report which transaction a pending offset belongs to. So a group with pending offsets from
+    /// another transaction is listed too, if it is in a partition of `__consumer_offsets` that this transaction
+    /// includes.
     pub async fn transaction_groups(&self, transaction: &TransactionDescription) -> Result<Vec<String>> {
         let Some((_, partitions)) = transaction.partitions.iter().find(|(topic, _)| topic == OFFSETS_TOPIC) else {
             return Ok(Vec::new());
@@ -35,8 +37,8 @@ impl Admin {
         Ok(groups)
     }
 
-    /// Whether an open transaction has offsets of this group. It names all partitions, because the response would
-    /// otherwise lack those in which the group has never committed.
+    /// Returns whether this group has pending offsets from an open transaction. The request names all partitions of
+    /// `topics`, because the response would otherwise omit those in which the group has never committed.
     async fn has_pending_offsets(&self, group: &str, topics: &[Topic]) -> Result<bool> {
         let named = topics.iter().map(|topic| OffsetFetchRequestTopics {
             name: topic.name.clone(),

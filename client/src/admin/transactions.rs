@@ -179,8 +179,8 @@ impl Admin {
         self.describe_producers_each(topic).await?.into_iter().collect()
     }
 
-    /// Like [`Admin::describe_producers`], but partitions whose leader is missing or does not answer do not hide the others.
-    /// Their errors come after the producers.
+    /// Like [`Admin::describe_producers`], but does not fail as a whole if a partition has no leader or its leader does
+    /// not answer. The errors of such partitions follow the producers in the result.
     pub async fn describe_producers_each(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {

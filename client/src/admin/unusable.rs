@@ -24,7 +24,7 @@ pub enum ReplicaFault {
     Offline,
     /// The replica's committed records differ from those of the leader.
     Conflict,
-    /// The replica's node has another data directory now, and the other replicas are no majority.
+    /// The replica's node has a new data directory, and the remaining replicas do not form a majority.
     Replaced,
 }
 

@@ -17,13 +17,13 @@ use crate::sasl::ScramMechanism;
 /// What a cluster stores of a password for one mechanism (RFC 5802).
 #[derive(Clone, PartialEq, Eq)]
 pub struct StoredPassword {
-    /// The rounds of the hash.
+    /// The SCRAM iteration count.
     pub iterations: i32,
     /// The salt of the hash.
     pub salt: Vec<u8>,
-    /// Checks the proof of a client.
+    /// SCRAM's StoredKey, with which the broker verifies a client's proof.
     pub stored_key: Vec<u8>,
-    /// Proves to a client that the cluster knows the user.
+    /// SCRAM's ServerKey, with which the broker proves to a client that it has the user's credential.
     pub server_key: Vec<u8>,
 }
 

@@ -18,7 +18,8 @@ use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::ScramMechanism;
 
-/// The fewest rounds that Kafka accepts. Long random passwords need no more.
+/// The SCRAM iteration count for new passwords. It is the minimum that Kafka accepts, which is enough for long random
+/// passwords.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).expect("not zero");
 
 /// A user with a password.
@@ -26,7 +27,7 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).expect("not zero");
 pub struct User {
     /// The name.
     pub name: String,
-    /// The mechanisms that the user can log in with, and the rounds of each.
+    /// The SCRAM mechanisms that the user can log in with, each with its iteration count.
     pub mechanisms: Vec<(ScramMechanism, i32)>,
 }
 
@@ -144,7 +145,8 @@ fn deletion(user: &str, mechanism: ScramMechanism) -> ScramCredentialDeletion {
     ScramCredentialDeletion { name: user.to_owned(), mechanism: mechanism.number() }
 }
 
-/// Derives what the broker stores. This takes milliseconds, so it runs beside the other tasks.
+/// Derives a SCRAM credential from a password, with a new random salt. Hashing takes milliseconds, so it runs on a
+/// blocking thread.
 async fn derive(user: &str, password: String, mechanism: ScramMechanism) -> ScramCredentialUpsertion {
     let mut random = [0; scram::SALT_BYTES];
     crate::sasl::fill_random(&mut random);

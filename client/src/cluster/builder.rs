@@ -155,7 +155,7 @@ impl ClientBuilder {
         Bootstrap::parse(&self.bootstrap).ok()?.protocol
     }
 
-    /// Turns on TLS and the login if the protocol has them. What was asked for otherwise stays.
+    /// Enables TLS and SASL if the security protocol uses them. It never disables what another setting has enabled.
     fn add_protocol(&mut self, protocol: Option<Protocol>) {
         if protocol.is_some_and(Protocol::has_tls) {
             Arc::make_mut(&mut self.settings.tls).enable(true);
@@ -165,7 +165,8 @@ impl ClientBuilder {
         }
     }
 
-    /// Checks the settings, adds those of the bootstrap list, and returns its addresses.
+    /// Applies the protocol and the login from the bootstrap string, validates the settings, and returns the bootstrap
+    /// addresses.
     fn check(&mut self) -> Result<Vec<String>> {
         property::limit_durations([
             &mut self.settings.connect_timeout,
@@ -256,7 +257,8 @@ pub trait ClientBuilderExt {
     /// Checks the settings, and returns a prober that uses them to connect to single addresses.
     fn prober(self) -> Result<Prober>;
 
-    /// Asks the broker that this client runs in for the others. Uses no address, no TLS and no login.
+    /// Builds a client that runs inside a broker and opens its connections through `connector`, and fetches the list of
+    /// brokers. It uses no bootstrap address, TLS or login.
     async fn connect_through(self, connector: Connector) -> Result<Client>;
 }
 

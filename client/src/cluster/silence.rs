@@ -23,10 +23,12 @@ use crate::error::{Error, Kind, Result};
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Client {
-    /// Waits for the response of a leader, which may hold it back for `wait`. Once it is overdue, other brokers are
-    /// asked who leads the request's `partitions`, and the wait fails when one of them has a new leader.
+    /// Awaits a leader's response, which the leader may delay for up to `wait`. Once the response is overdue, this
+    /// polls other brokers for the leaders of the request's `partitions`, and fails when one of those partitions has a
+    /// new leader.
     ///
-    /// After that failure the request is still unanswered, so later ones on its connection would wait behind it.
+    /// After that failure the request is still unanswered, so later requests on its connection would be blocked behind
+    /// it.
     pub(crate) async fn unless_leader_changes<T>(
         &self,
         leader: i32,
@@ -89,9 +91,9 @@ impl Client {
         self.shared.silent.lock().insert(broker, Instant::now() + ASK_LAST);
     }
 
-    /// Asks the known brokers in turn, and returns the first answer. Notes in `failures` why there is none.
-    ///
-    /// A request to a silent broker stays open while the next one is asked, because all of them may just be slow.
+    /// Sends a request to the known brokers one after another, and returns the first answer. Returns `None` if no
+    /// broker answers, with the reasons in `failures`. A request that is overdue stays open while the next broker is
+    /// asked, because all brokers may just be slow.
     pub(super) async fn call_known_brokers<R: Request>(
         &self,
         request: &impl Fn(i16) -> R,

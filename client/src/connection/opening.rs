@@ -39,7 +39,7 @@ pub(crate) struct Opened {
     pub(crate) login: Option<Login>,
 }
 
-/// A login that worked.
+/// The mechanism and the session lifetime of a successful SASL login.
 pub(crate) struct Login {
     pub(crate) mechanism: Mechanism,
     /// How long the broker accepts the login, if not forever.
@@ -80,7 +80,8 @@ pub(crate) fn versions_request() -> ApiVersionsRequest {
     }
 }
 
-/// Asks a broker whether it wants a login, and by which mechanisms. A port without logins has another answer.
+/// Returns the SASL mechanisms that a broker offers, by sending a handshake with an empty mechanism. Returns `None` if
+/// the listener has no SASL or cannot be reached.
 pub(crate) async fn login_mechanisms(name: &str, address: SocketAddr, settings: &Settings) -> Option<Vec<String>> {
     let mut opening = OpeningConnection::start(name, address, settings).await.ok()?;
     let answer = opening.call(&SaslHandshakeRequest { mechanism: String::new() }, i16::MAX).await.ok()?;
@@ -88,7 +89,8 @@ pub(crate) async fn login_mechanisms(name: &str, address: SocketAddr, settings: 
     wants.then_some(answer.mechanisms)
 }
 
-/// Opens a connection to one address of the broker `name`, and tries one way to log in after the other.
+/// Opens a connection to one address of the broker `name`. If SASL is configured, tries the candidate mechanisms one
+/// after another, each on a new connection.
 pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -> Result<Opened> {
     let sasl = &settings.sasl;
     if !sasl.is_enabled() {
@@ -181,7 +183,8 @@ impl<'a> OpeningConnection<'a> {
         Ok(Versions::of(&answer))
     }
 
-    /// Says why a server does not answer the first request.
+    /// Returns an error message that explains why a server did not answer the first request, for example because its
+    /// port expects TLS.
     async fn explain_silence(&self, error: &std::io::Error, address: SocketAddr) -> String {
         if !matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe) {
             return error.to_string();

@@ -17,7 +17,8 @@ use crate::sasl::{Exchange, Mechanism, Refusal, Sasl, log_in};
 /// The range for the share of a session's lifetime after which a connection re-authenticates, in percent. It varies by
 /// connection, as in Kafka's clients.
 const PART: std::ops::Range<u32> = 85..95;
-/// The correlation id of re-authentication requests. Other requests have smaller ones for a long time.
+/// The correlation id of re-authentication requests. It is the largest possible id, so ordinary requests do not reach
+/// it for a long time.
 const CORRELATION_ID: i32 = i32::MAX;
 
 /// The scheduled re-authentication of a connection.
@@ -42,7 +43,8 @@ impl Renewal {
         }
     }
 
-    /// Logs in by the same mechanism, which the broker requires.
+    /// Re-authenticates the connection, and schedules the next re-authentication. It uses the mechanism of the first
+    /// login, as the broker requires.
     pub(crate) async fn log_in<W: AsyncWrite + Unpin + Send>(
         &mut self,
         write: &mut W,

@@ -30,7 +30,7 @@ impl fmt::Debug for Connector {
     }
 }
 
-/// The addresses of a host and port that are being looked up, or why they must not be used.
+/// A future that resolves a host and port to socket addresses, or fails with the reason why they must not be used.
 pub type Resolving = Pin<Box<dyn Future<Output = std::result::Result<Vec<SocketAddr>, String>> + Send>>;
 
 /// The checks of address and cluster id that each connection to another cluster has to pass.

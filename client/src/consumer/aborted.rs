@@ -9,7 +9,8 @@ use highwater_protocol::records::marker::{Marker, TransactionMarker};
 
 /// The aborted transactions in one partition of a fetch response.
 pub struct AbortedTransactions {
-    /// Transactions that begin in a later batch, the next one last.
+    /// The aborted transactions that begin after the batches seen so far, sorted by descending first offset so that the
+    /// next one can be popped.
     ahead: Vec<AbortedTransaction>,
     /// Producers whose aborted transaction has started and has not reached its marker.
     producers: BTreeSet<i64>,
@@ -21,7 +22,8 @@ impl AbortedTransactions {
         Self { ahead, producers: BTreeSet::new() }
     }
 
-    /// Returns whether a batch is aborted or a marker. It must see all batches, in order.
+    /// Returns whether a consumer has to skip a batch, because it belongs to an aborted transaction or is a control
+    /// batch. Call it for every batch, in offset order.
     pub fn skips(&mut self, batch: &Batch) -> bool {
         let header = &batch.header;
         while let Some(begun) = self.ahead.pop_if(|next| next.first_offset < header.next_offset().0) {

@@ -13,7 +13,7 @@ use crate::record::ConsumerRecord;
 /// Internal methods of [`Consumer`] that read ahead of the processed records.
 #[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
 pub trait ConsumerAheadExt {
-    /// Like [`Consumer::poll`], but the records of earlier calls do not become processed, so they are not committed.
+    /// Like [`Consumer::poll`], but does not mark the records of earlier calls as processed, so they are not committed.
     async fn poll_ahead(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>>;
 
     /// Marks the returned records before these offsets as processed. For `max.poll.interval.ms`, this counts as a poll.

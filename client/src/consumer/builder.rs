@@ -173,7 +173,8 @@ impl ConsumerBuilder {
         self
     }
 
-    /// Sets the start. The default is the first record. In a group it applies to partitions without a committed offset.
+    /// Sets where the consumer starts reading. The default is the first record. In a group, this applies only to
+    /// partitions without a committed offset.
     pub fn start_from(mut self, start_from: StartFrom) -> Self {
         self.start_from = Some(start_from);
         self
@@ -328,7 +329,8 @@ impl ConsumerBuilder {
         Ok(Consumer::new(shared, found, Some(group), task.abort_handle()))
     }
 
-    /// Looks for added partitions in the topics that are read whole. The client's metadata of them may be of any age.
+    /// Refreshes the cached metadata of the topics whose partitions are all read. The cache may be arbitrarily old, and
+    /// lack partitions that were added since.
     async fn refresh_whole_topics(&self) -> Result<()> {
         let mut names = Vec::new();
         for (name, partitions) in &self.assigned {

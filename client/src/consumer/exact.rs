@@ -16,8 +16,11 @@ use crate::group::{OffsetAndMetadata, TopicPartition};
 /// Internal methods of [`Consumer`] that serve a caller that keeps its own offsets.
 #[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
 pub trait ConsumerExactExt {
-    /// Reads committed records from these partitions, offsets and epochs on. It reports OFFSET_OUT_OF_RANGE, and stays where
-    /// it is, if an offset does not exist, the log was truncated below it, or the topic has another id.
+    /// Creates a `read_committed` consumer that starts at these positions, each given as partition, offset and leader
+    /// epoch.
+    ///
+    /// The consumer never resets its position. It reports OFFSET_OUT_OF_RANGE instead if an offset does not exist, the
+    /// log was truncated below it, or the topic has another id.
     fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self;
 
     /// Returns each partition with its next offset and the epoch of the batch before that.

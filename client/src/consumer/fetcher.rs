@@ -103,7 +103,8 @@ pub(crate) struct Fetcher {
     events: mpsc::UnboundedSender<ConsumerEvent>,
     tasks: JoinSet<FetcherEvent>,
     fetching_from: BTreeSet<i32>,
-    /// Separate connections: a broker holds back fetch responses, and everything behind them.
+    /// The fetcher's own connection to each leader. They are not shared with the client, because a broker delays fetch
+    /// responses, which would block all later requests on the connection.
     connections: HashMap<i32, Connection>,
     stale_topics: BTreeSet<String>,
     is_refreshing: bool,
@@ -172,7 +173,8 @@ impl Fetcher {
         }
     }
 
-    /// Returns since when a fetch of some partition should have succeeded, and why none has.
+    /// Returns the time since which the longest-waiting partition has been overdue for a successful fetch, and a
+    /// message with the reason.
     fn longest_wait(&self) -> Option<(Instant, String)> {
         let partitions = self.shared.partitions.lock();
         let waits = partitions.iter().filter_map(|state| Some((state.waiting_since?, state)));
@@ -355,8 +357,8 @@ impl Fetcher {
         }
     }
 
-    /// Returns whether a newer leader or epoch is known than the one of the rejected fetch, perhaps from its response.
-    /// If so, the fetch is repeated at once.
+    /// Returns whether the client knows a newer leader or leader epoch than the rejected fetch used, after applying the
+    /// leader that the response names. If so, the fetch is retried without a backoff.
     fn has_new_leader(
         &self,
         requested: &PartitionFetch,
@@ -447,8 +449,8 @@ impl Fetcher {
         }
     }
 
-    /// Starts over in a topic that was deleted and created again: the old offsets and epochs mean nothing there.
-    /// Reports it.
+    /// Resets the position in a topic that was deleted and recreated, where the old offsets and epochs are invalid.
+    /// Reports the reset to the application as an error.
     fn handle_recreated_topic(&mut self, requested: &PartitionFetch) {
         let Some(start) = self.reset_policy(requested) else { return };
         // A start offset and the end of the log belonged to the old topic. Other starts are looked up again.
@@ -466,7 +468,8 @@ impl Fetcher {
         }
     }
 
-    /// Continues at the nearest end of the log if the position no longer exists. Reports it.
+    /// Handles OFFSET_OUT_OF_RANGE by starting to look up a valid offset to continue at. The reset is then reported to
+    /// the application.
     fn handle_out_of_range(&mut self, requested: &PartitionFetch) {
         let Some(start) = self.reset_policy(requested) else { return };
         let admin = self.client.admin().isolation(self.isolation);
@@ -477,7 +480,8 @@ impl Fetcher {
         });
     }
 
-    /// Continues at the truncation if the log was truncated and then written again (KIP-320). Reports it.
+    /// Moves the position back to `from` if the log was truncated there and then written again (KIP-320), and reports
+    /// that to the application.
     fn handle_truncation(&mut self, requested: &PartitionFetch, from: i64) {
         if from >= requested.position {
             // The broker no longer knows the epoch, because compaction removed all its records. What was read is still
@@ -492,8 +496,9 @@ impl Fetcher {
         }
     }
 
-    /// Returns how to find a new position, or `None` if it is too early: the application first gets all records that
-    /// were fetched, and without a configured start only a seek helps.
+    /// Returns the policy for resetting an invalid position, or `None` if it must not be reset now. The application
+    /// first has to get all records that were already fetched. If no policy is configured, this reports an error, and
+    /// the application has to seek.
     fn reset_policy(&mut self, requested: &PartitionFetch) -> Option<StartFrom> {
         let (start, is_behind) = self
             .shared
@@ -654,8 +659,8 @@ fn by_partition(response: FetchResponse) -> HashMap<(String, i32), PartitionData
     found
 }
 
-/// Returns the offset at which to continue: the first one if the consumer began there, otherwise the existing offset
-/// nearest to the position. So the records that retention has left are never skipped.
+/// Returns the offset to which an out-of-range position is reset: the log start if `start` is `Earliest`, and otherwise
+/// the valid offset nearest to the position. So records that retention has not deleted are never skipped.
 async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
     let first = look_up_offset(admin, requested, StartFrom::Earliest).await?;
     if start == StartFrom::Earliest {

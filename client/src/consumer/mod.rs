@@ -100,7 +100,8 @@ pub struct Consumer {
     // Limited in bytes: the fetcher sends no requests while the buffer is full.
     events: mpsc::UnboundedReceiver<ConsumerEvent>,
     current: Option<FetchedRecords>,
-    /// An error to return with the next call, because records came before it.
+    /// An error that the next call returns. It was held back so that the records received before it could be returned
+    /// first.
     pending_error: Option<Error>,
     is_ended: bool,
     /// The slot numbers of the partitions whose records were returned since the application last asked for a record.
@@ -267,7 +268,8 @@ impl Consumer {
         self.shared.update(topic, partition, |state| state.is_paused = false)
     }
 
-    /// Returns what `take` takes from the fetched records, and tells the group that the application is alive.
+    /// Polls for fetched records, and returns the item that `take` extracts from them. In a group, this counts as a
+    /// poll for `max.poll.interval.ms`.
     fn poll_with<T>(
         &mut self,
         context: &mut Context<'_>,

@@ -21,9 +21,9 @@ pub struct ConsumerBatch {
     partition: i32,
     header: BatchHeader,
     compression: Compression,
-    /// The records without compression. They are valid.
+    /// The decompressed records of the batch, which have been validated.
     bytes: Bytes,
-    /// Where the records begin that were not returned yet.
+    /// The position in `bytes` of the first record that has not been returned yet.
     position: usize,
     /// Records before this offset are skipped.
     first_offset: i64,

@@ -23,7 +23,8 @@ use crate::topic_partition::TopicPartition;
 pub(crate) struct PartitionState {
     pub(crate) topic: Arc<str>,
     pub(crate) partition: i32,
-    /// Where to start, and to continue if the position no longer exists. With `None`, only a seek sets a position.
+    /// Where to start reading, and where to reset to if the position no longer exists. With `None`, only a seek sets a
+    /// position.
     pub(crate) start: Option<StartFrom>,
     /// The offset to fetch next; -1 until it is looked up.
     pub(crate) position: i64,
@@ -40,7 +41,7 @@ pub(crate) struct PartitionState {
     pub(crate) processed: (i64, i32),
     /// The last committed offset; -1 if there is none.
     pub(crate) committed: i64,
-    /// Where the records begin that were returned but are not committed, if there are any.
+    /// The offset of the first record that was returned to the application but is not committed, if there is one.
     pub(crate) first_uncommitted: Option<i64>,
     /// The high watermark at the last fetch; the last stable offset if only committed records are read.
     pub(crate) end: Option<i64>,
@@ -212,10 +213,10 @@ impl Shared {
         if self.deliver(fetched, batch.as_ref().and_then(returned)) { batch } else { None }
     }
 
-    /// Notes the offsets and the epoch of records that were taken from `fetched`. Returns whether the application may
-    /// get them: it does not if the position was moved meanwhile.
+    /// Advances the partition's delivered offset and epoch past the records that were taken from `fetched`. Returns
+    /// `false` if the position was moved since the fetch, in which case the application must not get the records.
     ///
-    /// With the last record, the position moves past everything that was fetched, including transaction markers and
+    /// After the last record, the offset moves past everything that was fetched, including transaction markers and
     /// gaps.
     #[inline]
     fn deliver(&self, fetched: &FetchedRecords, taken: Option<(RangeInclusive<i64>, i32)>) -> bool {

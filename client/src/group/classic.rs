@@ -367,7 +367,8 @@ impl ClassicMember {
         if self.is_topic_missing() { age.min(MISSING_TOPIC_INTERVAL) } else { age }
     }
 
-    /// Returns whether a topic of this member is missing, or a topic of the group that it has assigned as the leader.
+    /// Returns whether a topic that this member subscribes to did not exist at the last join. If this member is the
+    /// group's leader, the topics of all members count.
     fn is_topic_missing(&self) -> bool {
         if self.group.settings.topics.iter().any(|topic| !self.counts.contains_key(topic)) {
             return true;

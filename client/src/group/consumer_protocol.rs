@@ -41,11 +41,12 @@ pub(super) struct ConsumerProtocolMember {
     id: String,
     /// Names of the assigned topics.
     names: BTreeMap<Uuid, String>,
-    /// The target assignment, until the member owns exactly that.
+    /// The target assignment from the coordinator. It is `None` once the member owns exactly those partitions.
     target: Option<AssignedPartitions>,
     /// The owned partitions in the last heartbeat that reported them.
     reported_partitions: PartitionSet,
-    /// The coordinator has sent an assignment since, and waits for a report even if nothing changed.
+    /// Whether the next heartbeat must report the owned partitions even if they are unchanged, because the coordinator
+    /// has sent an assignment since the last report.
     must_report: bool,
     /// The next heartbeat must contain all fields.
     needs_full_heartbeat: bool,

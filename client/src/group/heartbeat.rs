@@ -2,9 +2,10 @@
 
 use std::pin::{Pin, pin};
 
-/// Completes a heartbeat, and returns the result of the work if that has ended meanwhile.
+/// Runs a heartbeat to completion while also polling `work`, and returns the result of `work` if it finished meanwhile.
 ///
-/// The work has to go on: it may be opening the connection that the heartbeat, and every other user of the client, waits for.
+/// Not polling `work` could deadlock: it may be opening the connection that the heartbeat, and every other user of the
+/// client, is waiting for.
 pub(super) async fn send_during<T>(
     work: Pin<&mut impl Future<Output = T>>,
     heartbeat: impl Future<Output = ()>,

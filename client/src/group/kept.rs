@@ -20,7 +20,8 @@ const CALL_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Asks a worker to start no more calls for these partitions.
 pub(crate) struct DrainRequest {
     pub(crate) partitions: Vec<TopicPartition>,
-    /// Receives those of the partitions that have calls which the group still has to wait for.
+    /// The channel for the worker's reply: the partitions that still have running handler calls, which the group has to
+    /// wait for.
     pub(crate) busy: oneshot::Sender<PartitionSet>,
 }
 

@@ -19,7 +19,8 @@ pub(super) struct Loss {
 }
 
 impl Loss {
-    /// Returns what the application loses with a partition, if anything.
+    /// Returns the returned but uncommitted records that are affected when a partition is revoked or lost, or `None` if
+    /// there are none.
     pub(super) fn of(state: &PartitionState) -> Option<Self> {
         if state.delivered <= state.committed {
             return None;
@@ -30,7 +31,8 @@ impl Loss {
 }
 
 impl Group {
-    /// Commits all returned records of the partitions that the consumer has. Reports other returned records, once.
+    /// Commits all returned records of the partitions that the consumer owns. Fails if returned records of revoked or
+    /// lost partitions could not be committed; each such loss is reported only once.
     pub(crate) async fn commit_delivered(&self) -> Result<()> {
         let committed = self.commit(self.delivered(), false).await;
         if committed.as_ref().is_err_and(|error| error.kind() != Kind::Lost) {
@@ -41,8 +43,8 @@ impl Group {
         committed.and(self.report_losses(|loss| since.is_none_or(|since| loss.at >= since)))
     }
 
-    /// Fails if the last automatic commit lacks records whose partition was taken away after the last request for a
-    /// record. The records of that request count only if `is_finished`.
+    /// Fails if the final automatic commit missed records because their partition was revoked or lost after the
+    /// application's last poll. The records that the last poll returned count only if `is_finished`.
     pub(crate) fn check_last_commit(&self, is_finished: bool) -> Result<()> {
         if self.settings.commit == Commit::Manual {
             return Ok(());

@@ -79,8 +79,8 @@ pub(crate) struct Group {
     pub(crate) membership: Coordinator,
     /// Connection for offsets, so that they do not wait for the response to a join.
     pub(crate) offsets: Coordinator,
-    /// Partitions that were taken away with records that were returned but not committed, and the offsets after them.
-    /// Locked after the partitions.
+    /// The partitions that were revoked or lost while they had returned but uncommitted records, each with the offset
+    /// after those records. Lock this after the consumer's partitions.
     interrupted: Mutex<BTreeMap<TopicPartition, i64>>,
     /// Partitions that were taken away with returned but uncommitted records, for `commit` and `close`, which report
     /// each loss once. Locked after the partitions.

@@ -98,8 +98,8 @@ impl Group {
         }
     }
 
-    /// Commits offsets and retries errors that may pass. Skips partitions that were revoked meanwhile: their new owners
-    /// commit them. Unless `lenient`, they are an error.
+    /// Commits offsets, and retries transient errors. Skips partitions that were revoked meanwhile, because their new
+    /// owners commit them. Skipping a partition is an error unless `lenient` is set.
     pub(crate) async fn commit(&self, offsets: Offsets, lenient: bool) -> Result<()> {
         self.commit_within(offsets, lenient, TIMEOUT).await
     }
@@ -108,8 +108,8 @@ impl Group {
         self.commit_in_order(self.queue_for_commit(), offsets, lenient, within).await
     }
 
-    /// Returns the lock for a commit. The order of these calls is the order of the commits, whenever the futures are
-    /// polled.
+    /// Joins the queue for the commit lock at once, and returns a future for the guard. Commits therefore run in the
+    /// order of these calls, regardless of when the futures are polled.
     fn queue_for_commit(&self) -> impl Future<Output = OwnedMutexGuard<()>> + Send + use<> {
         // Tokio's cooperative budget could otherwise return `Pending` before the call is in the lock's queue.
         let mut lock = Box::pin(unconstrained(Arc::clone(&self.commit_lock).lock_owned()));
@@ -315,7 +315,7 @@ impl Group {
     }
 }
 
-/// Gives [`Kind::Lost`] to the error of a commit if the group continues without this member.
+/// Converts a commit error to [`Kind::Lost`] if its code means that the group has removed or fenced this member.
 fn lost_if_removed(error: Error) -> Error {
     match error.code() {
         Some(

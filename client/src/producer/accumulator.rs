@@ -87,7 +87,7 @@ pub(crate) struct Accumulator {
     ledger: Ledger,
     pub(crate) buffers: Buffers,
     next_batch: u64,
-    /// The producer id from the broker, for partitions that do not use one yet.
+    /// The producer id and epoch that the broker assigned. A partition that has no identity yet adopts this one.
     identity: Option<ProducerIdentity>,
     /// The sender has stopped, so new records would never be sent.
     has_ended: bool,
@@ -116,14 +116,15 @@ struct PartitionQueue {
     next_sequence: i32,
     /// A batch failed. Nothing is sent until the batches after it have a response.
     recovering: bool,
-    /// A batch was given up after it got a sequence number, so the broker may reject the next one.
+    /// Whether a batch failed permanently after it got a sequence number. This leaves a gap in the sequence, so the
+    /// broker may reject the next batch.
     has_gap: bool,
     /// The broker has acknowledged a batch with the current producer id and, outside of transactions, the current epoch.
     is_producer_known: bool,
     retry_at: Option<Instant>,
     /// Why the last attempt to send failed before a request was written.
     obstacle: Option<Error>,
-    /// A batch has failed while it waited to be sent, and the leader was not looked up since.
+    /// Whether a batch has expired while it waited to be sent, and the partition's leader has not been looked up since.
     has_expired: bool,
     /// The size of the newest batch. The next one begins with a buffer of this size.
     batch_bytes: usize,
@@ -192,11 +193,12 @@ impl Accumulator {
         topic.partitions.map(|(_, count)| count)
     }
 
-    /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
-    /// ready batches. Unless this fails, the batch takes over the record's size in the buffer.
+    /// Appends a record to the last batch of its partition. Returns the record's delivery future, and whether the
+    /// sender must be woken to check for ready batches. On success, the batch takes over the record's reserved space in
+    /// the producer's buffer.
     ///
-    /// A record without a key goes to a partition that `is_suitable`, if there is one.
-    /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
+    /// A record without a key goes to a partition that `is_suitable`, if there is one. `now` is called only for a new
+    /// batch. `now_ms` is the timestamp for a record that has none.
     #[inline]
     pub(crate) fn push(
         &mut self,
@@ -273,7 +275,7 @@ impl Accumulator {
         self.ledger.finished.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
-    /// Returns the records that have failed since the first call.
+    /// Returns the count of failed records. Counting starts with the first call of this method.
     pub(super) fn failures(&mut self) -> &Failures {
         self.ledger.failures.get_or_insert_default()
     }
@@ -311,7 +313,8 @@ impl Accumulator {
         topics
     }
 
-    /// Returns since when the oldest batch is due, and what it waits for.
+    /// Returns the time at which the oldest batch was due to be sent, and a message that says why it is not written
+    /// yet.
     pub(crate) fn longest_wait(&self) -> Option<(Instant, String)> {
         let firsts = self.queues.iter().filter_map(|(target, queue)| Some((target, queue, queue.batches.front()?)));
         let ((topic, partition), queue, batch) = firsts.min_by_key(|(_, _, batch)| batch.created)?;
@@ -466,7 +469,8 @@ impl Accumulator {
         }
     }
 
-    /// Notes why nothing can be sent to the partitions for which `why` returns an error.
+    /// Records the reason why sending is blocked, for each partition with pending batches for which `why` returns an
+    /// error.
     pub(crate) fn set_obstacles(&mut self, why: impl Fn(&NamedPartition) -> Option<Error>) {
         for (target, queue) in self.queues.iter_mut().filter(|(_, queue)| !queue.batches.is_empty()) {
             queue.obstacle = why(target).or(queue.obstacle.take());
@@ -539,8 +543,8 @@ impl Accumulator {
         changed.iter().for_each(|target| self.remove_finished(target));
     }
 
-    /// Removes finished batches. Starts a new epoch after a gap, once no remaining batch may have been written in the
-    /// old one.
+    /// Removes a partition's finished batches. After a gap in its sequence numbers, bumps the producer epoch as soon as
+    /// none of the remaining batches can have been written with the old epoch.
     fn remove_finished(&mut self, target: &NamedPartition) {
         let Some(queue) = self.queues.get_mut(target) else { return };
         if self.settings.transactional && self.transaction_failure.is_none() {
@@ -680,14 +684,15 @@ impl TopicQueues {
 }
 
 impl PartitionQueue {
-    /// Closes the last batch if a record does not fit. Returns whether the sender may now have a batch more to send.
+    /// Closes the last batch if a record of `size` bytes does not fit into it. Returns whether that gives the sender
+    /// another batch to send now.
     fn close_if_full(&mut self, size: usize, batch_bytes: usize) -> bool {
         let Some(batch) = self.batches.back_mut().filter(|batch| !batch.is_closed) else { return false };
         batch.is_closed = batch.bytes.saturating_add(size) > batch_bytes;
         batch.is_closed && self.is_last_the_next()
     }
 
-    /// Whether the last batch is the next to be sent, because no batch waits directly before it.
+    /// Returns whether the last batch is the next to be sent, because no unsent batch directly precedes it.
     fn is_last_the_next(&self) -> bool {
         self.batches.iter().nth_back(1).is_none_or(|before| before.state != State::Waiting)
     }

@@ -73,7 +73,7 @@ pub(super) struct Failures {
     pub(super) possibly_written: bool,
 }
 
-/// What the hooks learn about a batch.
+/// The summary of an acknowledged or failed batch that is passed to the client's hooks.
 #[derive(Debug)]
 pub(super) struct FinishedBatch {
     partition: NamedPartition,
@@ -128,8 +128,8 @@ impl Batch {
         self.last_error = Some(error);
     }
 
-    /// Returns whether the batch may have been written with its sequence number, so that another number could create a
-    /// duplicate.
+    /// Returns whether the broker may have written the batch with its current sequence number, so that resending it
+    /// with another number could create a duplicate.
     pub(super) fn may_be_written(&self) -> bool {
         self.possibly_written && self.sequence.is_some()
     }

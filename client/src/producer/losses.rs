@@ -25,8 +25,8 @@ impl Losses {
         self.last_error = Some(error.clone());
     }
 
-    /// Returns the failures reported so far. Call it before waiting: of two calls that wait for the same batch, both
-    /// then report its failure.
+    /// Returns the number of failures that have been reported to the application so far. Call it before waiting for a
+    /// flush, so that two concurrent flushes that wait for the same batch both report its failure.
     pub(super) fn reported(&self) -> LossCount {
         self.reported
     }

@@ -104,7 +104,8 @@ impl TransactionalProducer {
     }
 }
 
-/// Ends a transaction by the result of its work. The outer error is the application's own, the inner one that of the transaction.
+/// Commits a transaction with the consumer's offsets if its work succeeded, and aborts it otherwise. The outer error is
+/// the application's, and the inner error is the transaction's.
 async fn finish<E>(
     transaction: Transaction<'_>,
     consumer: &Consumer,

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// Keeps transactions within their timeout. Invariant: `1 <= current <= highest`.
+/// An adaptive limit for the number of records in a transaction, which keeps transactions within their timeout.
+/// Invariant: `1 <= current <= highest`.
 pub(super) struct RecordLimit {
     current: usize,
     highest: usize,
@@ -18,14 +19,16 @@ impl RecordLimit {
         self.current
     }
 
-    /// Allows twice as many records as were committed, if those would take less than half of the timeout.
+    /// Raises the limit to twice the number of committed records, if that many would still take less than half of the
+    /// transaction timeout.
     pub(super) fn note_commit(&mut self, records: usize, duration: Duration) {
         if duration < self.timeout / 4 {
             self.current = records.saturating_mul(2).clamp(self.current, self.highest);
         }
     }
 
-    /// After a timeout, allows as many records as would have taken half of it.
+    /// If a failed transaction reached its timeout, lowers the limit to the number of records that would have taken
+    /// half of the timeout.
     pub(super) fn note_failure(&mut self, records: usize, duration: Duration) {
         if duration < self.timeout {
             return;

@@ -111,7 +111,7 @@ impl SealedBatch {
     }
 }
 
-/// The batches of one request, and where they went.
+/// The batches of one produce request in flight, with the leader and the connection that they were sent to.
 struct SentBatches {
     client: Client,
     connection: Arc<Connection>,
@@ -267,7 +267,8 @@ impl Sender {
         false
     }
 
-    /// Holds back partitions that the coordinator must know before they get records, and starts to add them.
+    /// Removes the partitions that are not part of the transaction yet from `ready`, and starts a task that adds them
+    /// at the transaction coordinator.
     fn add_to_transaction(&mut self, ready: &mut Vec<NamedPartition>) {
         let Some(session) = &self.session else { return };
         let Some((identity, missing)) = session.take_missing_partitions(ready) else { return };

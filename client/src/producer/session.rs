@@ -41,7 +41,7 @@ const ADD_PARTITIONS_VERSION: i16 = 3;
 /// A transaction protocol, and the highest versions of the requests by which brokers recognise it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TransactionProtocol {
-    /// Each transaction has an epoch of its own, and brokers add its partitions.
+    /// Whether each transaction has its own producer epoch, and brokers add partitions to the transaction implicitly.
     renews_epoch: bool,
     pub(super) produce: i16,
     end_txn: i16,
@@ -94,7 +94,7 @@ struct TransactionContents {
     /// The partitions that were added, in the older protocol.
     partitions: BTreeSet<NamedPartition>,
     offsets: Vec<(Arc<Group>, Offsets)>,
-    /// Calls that add offsets and have not succeeded.
+    /// The number of calls that have started to add offsets to the transaction, and have not succeeded.
     unfinished_calls: usize,
     /// A request was repeated, and its earlier attempt may have had an effect.
     has_retried: bool,
@@ -272,7 +272,8 @@ impl Session {
         Ok(())
     }
 
-    /// Notes that these partitions are about to get records. Removes and returns those that must be added first.
+    /// Removes the partitions that must first be added to the transaction from `ready`, and returns them with the
+    /// producer's identity. Also marks the transaction as started if any partition is ready.
     pub(super) fn take_missing_partitions(
         &self,
         ready: &mut Vec<NamedPartition>,
@@ -378,7 +379,8 @@ impl Session {
         checked.map_err(|error| self.explain_denial(error, Operation::Read, denied_name(code, group, topic)))
     }
 
-    /// Sends a request until its response has a final error code, or none. A closed connection is opened again.
+    /// Sends a request to a coordinator, and retries after retriable errors and lost connections for up to `max_block`.
+    /// Returns the first response that has no error or a non-retriable one.
     async fn call<R: Request + Clone + Sync>(
         &self,
         coordinator: &Coordinator,

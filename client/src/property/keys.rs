@@ -81,7 +81,7 @@ pub(crate) const SHARE_CONSUMER: &[&str] = &[
     "share.acquire.mode",
 ];
 
-/// Returns the call that creates the builder for a property.
+/// Returns the name of the builder that accepts a property, such as `client.producer()`, for use in an error message.
 pub(super) fn builder_of(key: &str) -> Option<&'static str> {
     match key {
         "compression.level" | "message.max.bytes" | "queue.buffering.max.kbytes" => Some("`client.producer()`"),

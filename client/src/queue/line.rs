@@ -7,7 +7,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// For this long after records or an error, a receive asks the leaders itself before it queues behind other receives.
+/// For this long after a receive call got records or an error, new receive calls first ask the leaders directly, before
+/// they queue behind the waiting calls.
 const NEWS_TIME: Duration = Duration::from_secs(1);
 
 /// The wait queues of concurrent receives, by their topics.
@@ -19,7 +20,8 @@ pub(super) struct Line {
     /// The lock that the first waiting receive holds.
     pub(super) front: tokio::sync::Mutex<()>,
     last_news: Mutex<Option<Instant>>,
-    /// Alive while the first receive has found nothing, and long-polls all leaders.
+    /// A weak reference to the guard that the first receive call in line holds while it has found no records and
+    /// long-polls all leaders.
     waiting: Mutex<Weak<()>>,
 }
 

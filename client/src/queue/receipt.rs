@@ -101,7 +101,7 @@ impl FromStr for Receipt {
     }
 }
 
-/// Returns a short hash.
+/// Returns the first four bytes of the SHA-256 hash of `bytes`.
 pub(super) fn tag(bytes: &[u8]) -> [u8; 4] {
     *digest(&SHA256, bytes).as_ref().first_chunk().expect("SHA-256 has 32 bytes")
 }

@@ -67,20 +67,21 @@ impl Receive {
     }
 }
 
-/// A leader, and its partitions among those that are wanted.
+/// A broker, with the requested partitions that it leads.
 #[derive(Clone)]
 struct Leader {
     id: i32,
     partitions: Vec<ReceiveTopic>,
 }
 
-/// One pass over the leaders that the metadata names.
+/// The state of one pass of a receive call over the partition leaders: the metadata that it uses, and the records and
+/// the error so far.
 struct Round {
     topics: Vec<Arc<Topic>>,
     received: Received,
     /// Whether the received records have failed so often that no others may be delivered with them.
     is_isolated: bool,
-    /// The first error, or the first one that a retry will not solve.
+    /// The first non-retriable error of this round or, if there is none, the first error.
     failure: Option<Error>,
 }
 
@@ -140,7 +141,8 @@ impl Queue {
         self.run_rounds(wanted, &line, deadline, stop).await
     }
 
-    /// Locks the records that are available now, without waiting. Errors are left to later attempts.
+    /// Locks and returns the records that are available now, without waiting. Returns `None` if there are none. Errors
+    /// are ignored, because a later attempt reports them.
     async fn take_now(&self, wanted: &Receive) -> Option<Received> {
         let topics = timeout(FILL_TIME, self.topics_by_name(&wanted.topics)).await.ok()?.ok()?;
         let mut round = Round { topics, ..Round::new(&self.group) };
@@ -199,8 +201,8 @@ impl Queue {
         }
     }
 
-    /// Locks available records, or else waits for some. Ends at the first failure without records. Returns whether
-    /// `stop` has completed.
+    /// Runs one round of a receive call: locks the available records, or else long-polls the leaders for some. A
+    /// failure ends the round if there are no records yet. Returns whether `stop` has completed.
     async fn run_round(
         &self,
         wanted: &Receive,
@@ -247,7 +249,8 @@ impl Queue {
         }
     }
 
-    /// Sorts the partitions by leader. Each call begins with another leader, so that none starves.
+    /// Groups the partitions by leader. Each call rotates the list to begin with another leader, so that no leader
+    /// starves.
     fn leaders(&self, round: &mut Round) -> Vec<Leader> {
         let mut by_leader: BTreeMap<i32, Vec<ReceiveTopic>> = BTreeMap::new();
         for topic in round.topics.clone() {
@@ -325,7 +328,7 @@ impl Queue {
         }
     }
 
-    /// Returns a request that neither waits nor locks.
+    /// Returns a basic ReceiveRecords request for a leader's partitions, which neither waits for records nor locks any.
     fn request(&self, leader: &Leader) -> ReceiveRecordsRequest {
         let group_id = self.group.to_string();
         let topics = leader.partitions.clone();

@@ -61,7 +61,7 @@ impl Settlement {
         Self { outcome: AcknowledgeType::GiveBack, ..Self::accept(receipt) }
     }
 
-    /// Gives the record up. It becomes a dead letter.
+    /// Rejects the record, so that it is not retried. It becomes a dead letter.
     pub fn reject(receipt: Receipt) -> Self {
         Self { outcome: AcknowledgeType::Reject, ..Self::accept(receipt) }
     }
@@ -71,7 +71,7 @@ impl Settlement {
         Self { outcome: AcknowledgeType::Renew, duration: lock, ..Self::accept(receipt) }
     }
 
-    /// Says why the record failed, in up to 200 bytes. Its dead letter shows that.
+    /// Sets the reason why the record failed, in up to 200 bytes. The record's dead letter includes it.
     pub fn reason(self, reason: impl Into<String>) -> Self {
         Self { reason: reason.into(), ..self }
     }
@@ -95,7 +95,7 @@ impl Settlement {
     }
 }
 
-/// A record on its way to its leader.
+/// An acknowledgement of one record, with the metadata of its topic, ready to be sent to the partition's leader.
 struct Routed {
     /// The record's position among the caller's records.
     at: usize,
@@ -188,7 +188,8 @@ impl Queue {
         self.send(requests).await
     }
 
-    /// Sends records to their leaders until each has a result. An error among them is its own result.
+    /// Sends acknowledgements to the leaders of their records, with retries, and returns a result for each in order. An
+    /// input that is already an error is passed through as its result.
     async fn send(&self, records: Vec<Result<RecordToSettle>>) -> Vec<Result<()>> {
         let lost = Error::new(Kind::Closed, "the request was cancelled");
         let mut results: Vec<Result<()>> = vec![Err(lost); records.len()];
@@ -256,7 +257,8 @@ impl Queue {
         leaders
     }
 
-    /// Returns a topic, and looks it up again if the partition may be newer than what is known.
+    /// Returns a topic's metadata by id. Bypasses the cache if the cached topic lacks this partition, which may have
+    /// been added since.
     async fn topic_with(&self, id: Uuid, partition: i32) -> Result<Arc<Topic>> {
         if self.recent_topic(|topic| topic.id == id && topic.partition(partition).is_none()).is_some() {
             self.forget_leaders();

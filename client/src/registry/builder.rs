@@ -21,7 +21,8 @@ pub struct RegistryBuilder {
 }
 
 impl Registry {
-    /// Takes the URLs of one registry, separated by commas. Each may have `USER:PASSWORD@`, and a path such as `/contexts/.shop`.
+    /// Returns a builder for a registry client. `urls` lists the URLs of one registry, separated by commas. Each may
+    /// have `USER:PASSWORD@`, and a path such as `/contexts/.shop`.
     pub fn builder(urls: &str) -> Result<RegistryBuilder> {
         let settings = Settings {
             tls: Tls::system(),
@@ -89,7 +90,7 @@ impl RegistryBuilder {
         }
     }
 
-    /// Checks the settings. The first request opens a connection.
+    /// Validates the settings and returns the client. It does not connect until its first request.
     pub fn build(mut self) -> Result<Registry> {
         let Settings { tls, login, connect_timeout, request_timeout, .. } = &mut self.settings;
         property::limit_durations([connect_timeout, request_timeout]);
@@ -102,10 +103,10 @@ impl RegistryBuilder {
 
 /// Internal methods of [`RegistryBuilder`] that inspect or restrict its connections.
 pub trait RegistryBuilderExt {
-    /// Makes each connection go to an address that a gate has checked.
+    /// Restricts connections to the addresses that `gate` has resolved and approved.
     fn gate(self, gate: Arc<Gate>) -> Self;
 
-    /// Makes the requests take turns with those of other clients.
+    /// Sets a rate limiter for the requests, which may be shared with other clients of the registry.
     fn pace(self, pace: Arc<Pace>) -> Self;
 
     /// Returns the host of each URL, and whether it has `https`.

@@ -11,12 +11,12 @@ use tokio::time::Instant;
 
 use super::error::Result;
 
-/// What an entry costs beside its value.
+/// The memory overhead that is counted for each cache entry, in addition to the size of its value.
 const ENTRY_BYTES: usize = 512;
 /// How long an answer is kept that may change, such as that an id is unknown.
 const BRIEFLY: Duration = Duration::from_secs(10);
 
-/// It starts again when it is full.
+/// A cache of a registry's answers with a size limit. When it is full, all entries are dropped.
 #[derive(Debug)]
 pub(super) struct Cache<K, V> {
     limit_bytes: usize,
@@ -31,7 +31,7 @@ pub(super) enum Keep {
     Briefly {
         bytes: usize,
     },
-    /// Only the calls that have waited for it get it.
+    /// The answer is not cached. Only the calls that are already waiting for it receive it.
     Never,
 }
 
@@ -52,7 +52,8 @@ impl<K: Hash + Eq, V: Clone> Cache<K, V> {
         Self { limit_bytes, contents: Mutex::new(CacheContents { entries: HashMap::new(), bytes: 0 }) }
     }
 
-    /// Returns the answer for a key. If the call that fetches it is cancelled, one of those that wait takes over.
+    /// Returns the cached answer for a key, or calls `fetch` to get it. Concurrent calls for a key share one fetch. If
+    /// the call that runs the fetch is cancelled, a waiting call takes over.
     pub(super) async fn get<F: Future<Output = Result<V>>>(
         &self,
         key: K,

@@ -19,7 +19,7 @@ use super::requests::{Registry, RegistryExt};
 use crate::ConsumerRecord;
 
 const SCHEMA_CACHE_BYTES: usize = 64 << 20;
-/// The limit of each cache for other answers.
+/// The size limit of each of the codec's caches, except the cache of parsed schemas.
 const SMALL_CACHE_BYTES: usize = 16 << 20;
 
 /// Decodes and encodes records. Clones share their cache.
@@ -27,7 +27,7 @@ const SMALL_CACHE_BYTES: usize = 16 << 20;
 pub struct Codec {
     registry: Registry,
     context: Option<String>,
-    /// The schema of the application's type, if it has named one.
+    /// The reader schema, which the application's type was written for, if the application has set one.
     reader: Option<Arc<Schema>>,
     caches: Arc<Caches>,
 }
@@ -36,15 +36,16 @@ pub struct Codec {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Decoded {
-    /// One line.
+    /// The decoded key or value, as a single line of JSON.
     pub json: String,
-    /// The id of its schema.
+    /// The registry's id of the schema that the key or value was written with.
     pub id: i32,
-    /// The format of its schema.
+    /// The format of the schema that the key or value was written with.
     pub format: Format,
-    /// The full name of its message, if that format is Protobuf.
+    /// The full name of the message type, if the schema's format is Protobuf.
     pub message: Option<String>,
-    /// The branches of Avro's unions that `json` does not tell, for [`Encoder::branches`].
+    /// The branches of Avro unions that cannot be inferred from `json`. Pass them to [`Encoder::branches`] to encode
+    /// the same value again.
     pub branches: Option<String>,
 }
 
@@ -62,15 +63,15 @@ type Known = (i32, Arc<Schema>);
 
 #[derive(Debug)]
 struct Caches {
-    /// By context and id.
+    /// The parsed schemas, by context and by id or GUID.
     schemas: Cache<(Option<String>, SchemaId), Known>,
-    /// By context and id: whether it belongs to a subject of keys.
+    /// Whether a schema id belongs to a subject that ends in `-key`, by context and id.
     key_ids: Cache<(Option<String>, i32), bool>,
-    /// By subject and version.
+    /// The encoders, by subject and version.
     encoders: Cache<(String, Option<i32>), Encoder>,
-    /// By the subject of a topic, and an id: the ids of the versions after that one.
+    /// The schema ids of the versions that follow a given one in a topic's subject, by subject and schema id.
     later_ids: Cache<(String, i32), Vec<i32>>,
-    /// By context: whether it has any subject.
+    /// Whether a context has any subject, by context.
     used_contexts: Cache<Option<String>, bool>,
 }
 
@@ -117,7 +118,7 @@ impl Codec {
         }))
     }
 
-    /// Returns the name of the schema and the payload of a key or value, unless it is null.
+    /// Splits a record's key or value into its schema id or GUID, and its payload. Returns `None` if it is null.
     async fn split<'a>(&self, record: &'a ConsumerRecord, part: Part) -> Result<Option<(SchemaId, Cow<'a, [u8]>)>> {
         let bytes = if part == Part::Key { &record.key } else { &record.value };
         let Some(bytes) = bytes else { return Ok(None) };
@@ -130,8 +131,9 @@ impl Codec {
         Ok(Some((name, payload)))
     }
 
-    /// Whether the key is taken for a 64-bit number, although it starts like one with a schema: it has 8 bytes and no header,
-    /// and its id belongs to no subject that ends in `-key`.
+    /// Returns whether a record's key is probably a plain 64-bit number, although it starts like a key with a schema
+    /// id. That is assumed if it has 8 bytes, the record has no schema header for it, and the apparent id belongs to no
+    /// subject that ends in `-key`.
     pub async fn has_long_key(&self, record: &ConsumerRecord) -> Result<bool> {
         let bytes =
             record.key.as_deref().filter(|bytes| bytes.len() == 8 && record.header(Part::Key.header()).is_none());
@@ -261,7 +263,8 @@ impl Encoder {
         self.schema.format()
     }
 
-    /// Returns a key or value that starts with the id. An error names the field that does not fit.
+    /// Encodes JSON as a key or value, prefixed with the schema id. An error names the field that does not match the
+    /// schema.
     pub fn encode(&self, json: &str) -> Result<Bytes> {
         let mut bytes = frame::prefix(self.id).to_vec();
         self.schema
@@ -300,8 +303,9 @@ impl Registry {
 /// Internal methods of [`Registry`] that resolve the references of schemas.
 #[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
 pub trait RegistrySourcesExt {
-    /// Returns name and text of these references and of theirs, each after those that it needs. `local` may know a subject's
-    /// version that the registry does not have yet.
+    /// Fetches these references and their transitive references, and returns the name and the text of each, with
+    /// dependencies first. `local` is asked first, and may supply a subject's version that the registry does not have
+    /// yet.
     async fn sources(
         &self,
         context: Option<&str>,
@@ -355,7 +359,8 @@ enum SourceTask {
         reference: Reference,
         depth: usize,
     },
-    /// Lies below the tasks for the schema's references, so that the schema comes after them.
+    /// Adds a fetched schema to the result. This task lies on the stack below the tasks for the schema's references, so
+    /// that the schema is added after them.
     Add {
         name: String,
         text: String,

@@ -62,7 +62,8 @@ impl RegistryError {
         Self { kind, code: None, message: message.into() }
     }
 
-    /// Reads an answer that is no success. Only a code of the registry means "not found": a proxy or a wrong path says 404, too.
+    /// Converts an unsuccessful HTTP response into an error. Status 404 means `NotFound` only together with a
+    /// registry's error code, because a proxy or a wrong path also causes a 404.
     pub(super) fn of_answer(url: &str, status: http::StatusCode, body: &[u8]) -> Self {
         #[derive(Deserialize)]
         struct Body {
@@ -98,7 +99,7 @@ impl RegistryError {
         Self { kind, code, message }
     }
 
-    /// Puts what was asked for before the message.
+    /// Prefixes the error message with `what`, which describes the failed operation.
     pub(super) fn about(self, what: impl std::fmt::Display) -> Self {
         Self { message: format!("{what}: {}", self.message), ..self }
     }

@@ -17,7 +17,7 @@ pub struct ContextId {
 /// The fields of a config by their names in a request, such as `compatibility`.
 pub type Config = serde_json::Map<String, Value>;
 
-/// A schema, with all that decides its id.
+/// A schema with everything that determines its id: format, text, references, metadata and rules.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Definition {
@@ -32,7 +32,7 @@ pub struct Definition {
     /// The schema itself.
     #[serde(rename = "schema")]
     pub text: String,
-    /// The schemas that it uses directly.
+    /// The other schemas that this schema references directly.
     #[serde(default, deserialize_with = "list_or_null", skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<Reference>,
     /// Tags and properties.
@@ -50,12 +50,12 @@ impl Definition {
     }
 }
 
-/// A version that a schema uses.
+/// A schema's reference to another schema, given by subject and version.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reference {
     /// Avro's full name, the path of a Protobuf import, or the `$ref` of JSON Schema.
     pub name: String,
-    /// Without a context, it is in that of the schema that uses it.
+    /// The subject of the referenced schema. If it names no context, it is in the context of the referencing schema.
     pub subject: String,
     /// The number of the version.
     pub version: i32,
@@ -69,12 +69,12 @@ pub struct SubjectVersion {
     pub subject: String,
     /// The number of the version, from 1.
     pub version: i32,
-    /// What records name their schema by. It is unique in a context.
+    /// The schema id, by which records refer to their schema. It is unique within a context.
     pub id: i32,
-    /// Older registries have none.
+    /// The schema's GUID. Older registries do not have GUIDs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guid: Option<String>,
-    /// Whether it is soft-deleted. Older registries do not say so.
+    /// Whether this version is soft-deleted. Older registries do not report that.
     #[serde(default, rename = "deleted", skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted: bool,
     /// The schema.
@@ -89,13 +89,13 @@ impl SubjectVersion {
     }
 }
 
-/// Whether a subject would accept a schema.
+/// The result of checking a schema's compatibility with a subject.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Verdict {
     /// Whether the schema is valid and compatible.
     pub is_compatible: bool,
-    /// Why it is not.
+    /// The reasons why the schema is invalid or incompatible.
     #[serde(default, deserialize_with = "list_or_null")]
     pub messages: Vec<String>,
     /// Changes that are compatible, but give old values another meaning. Only Highwater reports them.

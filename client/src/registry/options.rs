@@ -42,4 +42,3 @@ pub enum ExistingVersions {
     /// The mode is set, and the versions stay.
     Allow,
 }
-

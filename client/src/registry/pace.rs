@@ -5,27 +5,29 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// The turns of all clients that share it.
+/// A rate limiter that spaces out the requests of all registry clients that share it.
 #[derive(Debug)]
 pub struct Pace {
     interval: Duration,
-    /// The time of the next turn. Requests wait for this lock in the order of their arrival.
+    /// The earliest time at which the next request may start. Requests wait for this lock in the order of their
+    /// arrival.
     next_turn: tokio::sync::Mutex<Instant>,
-    /// Until when the registry has asked to be left alone, if it ever has.
+    /// The end of the latest backoff after the registry answered with status 429. `None` if it never has.
     paused_until: Mutex<Option<Instant>>,
 }
 
-/// Which requests wait for their turn.
+/// The priority of a registry request, which decides when the rate limiter delays it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Urgency {
-    /// Somebody waits for the answer. It takes turns only once the registry has shown that it has a limit.
+    /// A caller is waiting for the answer. The request is rate-limited only once the registry has answered any request
+    /// with status 429.
     Awaited,
-    /// It always takes turns.
+    /// A background request, which is always rate-limited.
     Background,
 }
 
 impl Pace {
-    /// Lets a request start in each interval.
+    /// Creates a rate limiter that lets one request start per `interval`.
     pub fn new(interval: Duration) -> Self {
         Self { interval, next_turn: tokio::sync::Mutex::new(Instant::now()), paused_until: Mutex::default() }
     }

@@ -17,15 +17,15 @@ use super::options::{Deletion, ExistingVersions, Inherited, SoftDeleted};
 use super::pace::Urgency;
 use super::servers::Servers;
 
-/// Subjects in one answer.
+/// The page size for listing subjects: the number of subjects to request at a time.
 const PAGE: usize = 1000;
-/// The names of one list of subjects.
+/// The maximum total size of the names in one listing of subjects.
 const MAX_LIST_BYTES: usize = 256 << 20;
 
 /// The subjects that a registry has listed.
 #[derive(Debug)]
 pub struct SubjectList {
-    /// In sorted order.
+    /// The names of the subjects, sorted.
     pub names: Vec<String>,
     /// Why the list may be incomplete, and what to do.
     pub warning: Option<String>,
@@ -176,7 +176,8 @@ impl Registry {
         Ok(())
     }
 
-    /// Compares a schema with the versions that its registration would be compared with.
+    /// Checks whether a schema is compatible with a subject, against the same versions as a registration would. A
+    /// subject that does not exist accepts any schema.
     pub async fn check(&self, subject: &str, schema: &Definition) -> Result<Verdict> {
         const NO_SUBJECT: i32 = 40401;
         let route = format!("/compatibility/subjects/{}/versions?verbose=true", escaped(subject));
@@ -268,17 +269,20 @@ impl Registry {
 /// Internal methods of [`Registry`] that help to copy or compare registries.
 #[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
 pub trait RegistryExt {
-    /// Returns a clone that keeps to its pace also while the registry rejects nothing.
+    /// Returns a clone for background work, whose requests are always rate-limited, even if the registry has never
+    /// rejected one.
     #[must_use]
     fn in_background(&self) -> Self;
 
-    /// Whether the registry names a cluster of registries, which only Confluent's does.
+    /// Returns whether the registry is Confluent's, which is the only one that reports a `schema-registry-cluster` id
+    /// in its metadata.
     async fn is_confluent(&self) -> Result<bool>;
 
     /// Like [`Registry::subjects`], and says whether the registry may have left some out.
     async fn subject_list(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<SubjectList>;
 
-    /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
+    /// Returns whether a list may have been truncated, because its length is a round number that could be a configured
+    /// limit. Registries do not report that they have truncated a list.
     fn may_be_cut(length: usize) -> bool;
 
     /// Returns the subjects that have a version with this id, live or soft-deleted.

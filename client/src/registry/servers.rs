@@ -24,7 +24,8 @@ const MAX_ANSWER_BYTES: usize = 32 << 20;
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 /// The longest pause between retries, and the limit of `Retry-After`.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
-/// A rate limit counts the requests of at least this time.
+/// The shortest pause of the rate limiter after status 429. A registry's rate limit is assumed to count requests over
+/// at least this window.
 const RATE_WINDOW: Duration = Duration::from_secs(1);
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
@@ -41,9 +42,9 @@ pub(super) struct Settings {
 
 /// The servers of one registry.
 pub(super) struct Servers {
-    /// At least one.
+    /// The URLs of the registry's servers. There is at least one.
     urls: Vec<ServerUrl>,
-    /// The one that has answered last.
+    /// The index in `urls` of the server that answered most recently.
     preferred: AtomicUsize,
     settings: Settings,
     http: HttpClient,
@@ -161,7 +162,8 @@ impl fmt::Debug for Servers {
     }
 }
 
-/// Opens connections as a client of brokers does, with its certificates and its gate.
+/// Returns the function that opens connections to the registry. Like a connection to a broker, each uses the configured
+/// TLS certificates and address check.
 fn dial(settings: Settings) -> Dial {
     Arc::new(move |url| {
         let settings = settings.clone();

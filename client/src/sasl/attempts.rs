@@ -33,7 +33,8 @@ impl<'a> Attempts<'a> {
         Some(chosen)
     }
 
-    /// Notes that the broker refuses the last mechanism, or what it said to the password.
+    /// Records a failed attempt: the mechanisms that the broker offers, and its error message if it rejected the
+    /// credentials. Only the first such message is kept.
     pub(crate) fn refused(&mut self, offered: Vec<String>, rejected: Option<String>) {
         self.offered = Some(offered);
         self.rejected = self.rejected.take().or(rejected);

@@ -30,7 +30,7 @@ pub(crate) enum Refusal {
     /// The broker rejects this SASL mechanism, or the credentials. Has the mechanisms that it offers, and its error
     /// message.
     Mechanism(Vec<String>, Option<String>),
-    /// Another mechanism would not help.
+    /// The login has failed for a reason that trying another mechanism would not fix.
     Final(Error),
 }
 
@@ -40,7 +40,7 @@ impl From<Error> for Refusal {
     }
 }
 
-/// Logs in. Returns how long that is valid, if there is an end.
+/// Performs a SASL login with one mechanism. Returns the session lifetime, or `None` if the session does not expire.
 pub(crate) async fn log_in(
     sasl: &Sasl,
     mechanism: Mechanism,

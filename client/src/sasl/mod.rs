@@ -256,7 +256,8 @@ impl Sasl {
 
 /// Internal methods of [`Sasl`] that export its settings.
 pub trait SaslExt {
-    /// Returns the properties of a login with a password in memory. They have that password.
+    /// Returns these login settings as `sasl.*` properties. They include the password in plain text if it is held in
+    /// memory.
     fn as_properties(&self) -> Vec<(String, String)>;
 }
 

@@ -157,7 +157,8 @@ impl ScramLogin {
         format!("{HEADER}{}", self.first)
     }
 
-    /// Answers the broker's first message. The error says what is wrong with that.
+    /// Computes the client's final message, with its proof, from the broker's first message. The error says what is
+    /// wrong with the broker's message.
     pub(super) async fn prove(&self, answer: &[u8], password: &str, cache: &KeyCache) -> Result<Proof, &'static str> {
         let answer = std::str::from_utf8(answer).map_err(|_| "it is not text")?;
         let (nonce, challenge) = self.parse(answer)?;

@@ -32,10 +32,10 @@ pub(super) struct Acquired {
     pub(super) error: Option<Error>,
 }
 
-/// Decodes a partition of a response, and decompresses each batch to at most `limit` bytes.
+/// Decodes one partition of a ShareFetch response, and decompresses each batch to at most `limit` bytes.
 ///
-/// An offset without a record is a gap, which the broker never delivers again, only if intact batches reach beyond it.
-/// All others are released.
+/// An acquired offset without a record is acknowledged as a gap, which the broker never delivers again, only if intact
+/// batches reach beyond it. All other offsets without a record are released.
 pub(super) fn decode(
     node: i32,
     partition: PartitionId,
@@ -102,8 +102,8 @@ fn unreadable_batch(topic: &str, partition: i32, offsets: &RangeInclusive<i64>, 
     Error::new(Kind::Corrupt, message).with_source(error.clone())
 }
 
-/// Splits offsets without a record: those within `unreadable`, which is in order, are released, and the others are
-/// gaps.
+/// Chooses the acknowledgement for acquired offsets that have no record. Offsets within the sorted ranges in
+/// `unreadable` are released, and the others are acknowledged as gaps.
 fn gaps_and_releases(
     missing: RangeInclusive<i64>,
     unreadable: &[RangeInclusive<i64>],

@@ -56,7 +56,7 @@ struct ShareMember {
     last_poll: watch::Receiver<Instant>,
     assignment: watch::Sender<Assignment>,
     epoch: i32,
-    /// The topics that the coordinator is known to have.
+    /// The subscribed topics that the coordinator has confirmed, or `None` if the next heartbeat has to send them.
     subscribed: Option<Vec<String>>,
     interval: Duration,
 }
@@ -136,7 +136,8 @@ impl ShareMembership {
         self.assignment.borrow().as_ref().err().cloned()
     }
 
-    /// Returns what the member has waited for in a long time, if anything.
+    /// Returns why the member has been stalled for a long time, if it has: a subscribed topic is missing, or its
+    /// heartbeats make no progress.
     pub(super) fn problem(&self) -> Option<String> {
         self.heartbeats.missing_topic.reason().or_else(|| self.heartbeats.stall.reason())
     }
@@ -245,7 +246,8 @@ impl ShareMember {
         is_forgotten || error.is_retriable()
     }
 
-    /// Leaves while the application does not poll, because this member may be the only one with its partitions.
+    /// Leaves the group if the application has exceeded `max.poll.interval.ms`, and waits for its next poll. This
+    /// member may be the only one that is assigned its partitions, so staying would block them.
     async fn leave_until_polled(&mut self) {
         if self.last_poll.borrow_and_update().elapsed() <= self.heartbeats.settings.max_poll_interval {
             return;

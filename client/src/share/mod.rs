@@ -41,7 +41,8 @@ use crate::stall::Stall;
 const SHARED_FETCH_WAIT: Duration = Duration::from_millis(50);
 /// How long a partition is left out after an error that will not pass by itself.
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
-/// A lasting error occurs again within this time, so an older one counts as resolved.
+/// How long an error that was retried still counts as current. A persistent error recurs within this time, so an older
+/// one is considered resolved.
 const RETRY_TIME: Duration = Duration::from_secs(4);
 /// Time limit for a refresh of the metadata. The next one asks another broker.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -107,7 +108,7 @@ pub struct ShareConsumer {
     /// Records that are locked and were not returned yet. No fetch begins while there are some.
     buffered: VecDeque<ShareRecord>,
     buffers: Buffers,
-    /// What became of the acknowledgements since the last commit. The first error of a partition stays.
+    /// The result of the acknowledgements since the last commit, by partition. A partition keeps its first error.
     results: BTreeMap<PartitionId, Result<()>>,
     /// An error for the next poll.
     error: Option<Error>,
@@ -312,7 +313,8 @@ impl ShareConsumer {
         committed
     }
 
-    /// Waits for fetches first, which might otherwise lock records after the end of their session.
+    /// Closes all share sessions, and gives back the buffered records. It waits for fetches in flight first, because
+    /// they might otherwise lock records after their session has ended.
     async fn end_sessions(&mut self) {
         loop {
             for record in self.take_buffered(usize::MAX) {
@@ -356,7 +358,8 @@ impl ShareConsumer {
         self.names.get(&topic).map_or_else(|| topic.to_string().into(), Arc::clone)
     }
 
-    /// Handles what has happened while the application was working.
+    /// Processes the responses and assignment changes that arrived while the application was not polling, and records
+    /// the time of this poll.
     fn catch_up(&mut self) {
         self.membership.note_poll();
         while let Some(event) = self.requests.try_join_next() {
@@ -488,7 +491,7 @@ impl ShareConsumer {
         }
     }
 
-    /// Sends the acknowledgements that no fetch has taken along.
+    /// Starts ShareAcknowledge requests for the acknowledgements that were not piggybacked on a fetch.
     fn start_acknowledgements(&mut self) {
         for (node, session) in &mut self.sessions {
             if let Some(request) = session.send_acknowledgements(&self.settings) {

@@ -32,14 +32,15 @@ use crate::error::{Error, Kind, Result};
 const OPEN: i32 = 0;
 /// The session epoch that ends a share session.
 const END: i32 = -1;
-/// The first version with renewals.
+/// The first version of ShareAcknowledge that can renew record locks.
 const RENEW_VERSION: i16 = 2;
 /// How late a broker's response may be before the other leaders get its share of the poll's record limit.
 const OVERDUE: Duration = Duration::from_secs(2);
 /// The shortest time from one fetch without records to the next. Apache Kafka does not wait while it loads a queue.
 const EMPTY_FETCH_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Ranges of offsets that do not overlap: the last offset and the type, by the first offset.
+/// The acknowledgements of one partition, as offset ranges that do not overlap. Maps the first offset of each range to
+/// its last offset and its acknowledgement type.
 type Acknowledgements = BTreeMap<i64, (i64, AcknowledgeType)>;
 
 #[derive(Debug)]
@@ -127,7 +128,8 @@ impl ShareSession {
         !self.unsent.is_empty() || self.in_flight.as_ref().is_some_and(|request| !request.acknowledgements.is_empty())
     }
 
-    /// Returns how many records may still arrive.
+    /// Returns how many records the request in flight has asked for, or 0 if there is no request or its response is
+    /// overdue.
     pub(super) fn records_asked(&self, now: Instant) -> usize {
         if self.is_overdue(now) {
             return 0;
@@ -157,8 +159,8 @@ impl ShareSession {
         }
     }
 
-    /// Notes an acknowledgement, and returns whether the record is locked. One that is not would make the broker reject
-    /// all others of its partition.
+    /// Queues an acknowledgement if the record is still locked, and returns whether it is. Acknowledging a record
+    /// without a lock would make the broker reject all other acknowledgements of its partition.
     pub(super) fn acknowledge(&mut self, record: &ShareRecord, kind: AcknowledgeType, now: Instant) -> bool {
         if self.lock_end(record, now).is_none() {
             return false;
@@ -170,8 +172,9 @@ impl ShareSession {
         true
     }
 
-    /// Returns whether a fetch of these partitions can begin, and take all acknowledgements along. One with renewals would
-    /// return no records, and one with those of another partition would fetch that, too.
+    /// Returns whether a fetch of these partitions can start now, and carry all unsent acknowledgements. It cannot
+    /// carry renewals, because it would then return no records, nor acknowledgements of another partition, because it
+    /// would then fetch that partition too.
     pub(super) fn may_fetch(&self, wanted: &BTreeSet<PartitionId>, now: Instant) -> bool {
         let fits = !self.has_renewals() && self.unsent.keys().all(|partition| wanted.contains(partition));
         fits && !self.is_busy() && !wanted.is_empty() && now >= self.not_before
@@ -227,7 +230,8 @@ impl ShareSession {
         (!self.is_busy() && !self.unsent.is_empty()).then(|| self.acknowledge_request(settings))
     }
 
-    /// Returns the request that ends the session, if it is open and that can be sent.
+    /// Returns the request that closes the share session, or `None` if the session is not open or has a request in
+    /// flight.
     pub(super) fn end(&mut self, settings: &ShareSettings) -> Option<ShareRequest> {
         if self.is_busy() || self.epoch <= OPEN {
             return None;
@@ -327,7 +331,8 @@ impl ShareSession {
         }
     }
 
-    /// Begins again after a failure. Returns the partitions whose acknowledgements are lost.
+    /// Resets the session after a failure: drops its connection and its record locks, and starts a backoff. Returns the
+    /// partitions whose acknowledgements are lost.
     pub(super) fn reset(&mut self) -> Vec<PartitionId> {
         let sent = self.in_flight.take().map(|request| request.acknowledgements).unwrap_or_default();
         let lost = sent.into_keys().chain(std::mem::take(&mut self.unsent).into_keys()).collect();
@@ -398,14 +403,14 @@ impl Body {
 }
 
 impl Answer {
-    /// Returns when the locks end that this response has given or renewed.
+    /// Returns when the record locks that this response has granted or renewed will expire.
     pub(super) fn lock_end(&self) -> Instant {
         self.arrived_at + Duration::from_millis(self.response.acquisition_lock_timeout_ms.unsigned_abs().into())
     }
 }
 
-/// Returns whether an error says that the group may not renew locks. A lost lock has the same code, but neither
-/// Highwater nor Apache Kafka speaks of renewing then.
+/// Returns whether an error means that the group does not allow lock renewals. An expired lock has the same error code,
+/// so this checks the message: neither Highwater nor Apache Kafka mentions renewing for an expired lock.
 fn forbids_renewals(code: i16, message: Option<&str>) -> bool {
     code == ErrorCode::InvalidRecordState.number() && message.is_some_and(|text| text.to_lowercase().contains("renew"))
 }

@@ -22,7 +22,8 @@ use crate::topic_partition::TopicPartition;
 const RENEWAL_CHECK: Duration = Duration::from_millis(100);
 /// A lock is renewed this many times within its duration.
 const RENEWALS_PER_LOCK: u32 = 3;
-/// While calls are quicker than this, the worker fetches their next records ahead. Slow work is left to other workers.
+/// While handler calls take less than this time, the worker prefetches their next records. A slow worker does not, so
+/// that other workers can take those records.
 const QUICK_CALL: Duration = Duration::from_millis(100);
 
 /// The fetch wait time while handler calls run. Their acknowledgements cannot be sent until the fetch ends.
@@ -221,7 +222,8 @@ impl ShareWorker {
         self.was_last_call_quick = finished.took < QUICK_CALL;
     }
 
-    /// Renews all locks once the first is due, because a request with renewals fetches nothing.
+    /// Renews all record locks as soon as one is due. They are renewed together because a request with renewals fetches
+    /// no records.
     fn renew_locks(&mut self) {
         let now = Instant::now();
         if !self.running.values().chain(&self.waiting).any(|job| job.is_due(now)) {
@@ -241,8 +243,8 @@ impl ShareWorker {
         }
     }
 
-    /// Gives back waiting records. With Apache Kafka that costs an attempt, so those that have had one stay: this may
-    /// be their last.
+    /// Gives back the waiting records that are on their first delivery. With Apache Kafka, giving a record back uses up
+    /// an attempt, so redelivered records are kept: this may be their last attempt.
     fn release_new_records(&mut self) {
         for job in std::mem::take(&mut self.waiting) {
             if job.delivery.delivery_count == 1 {
@@ -253,7 +255,8 @@ impl ShareWorker {
         }
     }
 
-    /// Logs the acknowledgements and renewals that have failed. During a stop they stay, for the result of `close`.
+    /// Logs and clears the failures of acknowledgements and renewals. While the worker is stopping, they are kept
+    /// instead, so that `close` returns them.
     fn log_failures(&mut self) {
         if *self.is_stopping.borrow() {
             return;
@@ -264,8 +267,9 @@ impl ShareWorker {
     }
 }
 
-/// Sends acknowledgements, and asks for `max_records` records. Returns all that have arrived, even if they are more,
-/// because their locks run. No record is lost if the future is dropped.
+/// Sends the pending acknowledgements, and asks for up to `max_records` records. Returns all records that have arrived,
+/// even if there are more, because their locks are already running out. It is cancel-safe: no record is lost if the
+/// future is dropped.
 async fn exchange(consumer: &mut ShareConsumer, max_records: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
     if max_records > 0 {
         return consumer.poll(max_records, wait).await;

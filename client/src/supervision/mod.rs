@@ -25,7 +25,8 @@ pub(crate) struct WorkerSettings {
     pub(crate) handle: Option<WorkerHandle>,
 }
 
-/// Watches one worker. Dropping it tells the handle, which must also happen when the worker's future is cancelled.
+/// Monitors one worker, and publishes its status to the application's handle. Dropping it marks the worker as ended in
+/// the handle, so that this also happens when the worker's future is cancelled.
 pub(crate) struct Supervisor {
     client: Client,
     group: String,
@@ -77,7 +78,7 @@ impl Supervisor {
         self.time_to_stop().is_zero()
     }
 
-    /// Returns the error of a worker that cancels its calls.
+    /// Returns the error for a worker that has reached its `stop_timeout` and cancels its running calls.
     pub(crate) fn overdue_stop_error(&self, status: &WorkerStatus) -> Error {
         let group = &self.group;
         let calls = describe_calls(status);

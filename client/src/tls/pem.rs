@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-/// The bytes in a line of 64 characters.
+/// The number of bytes that are base64-encoded into one PEM line of 64 characters.
 const LINE_BYTES: usize = 48;
 
 pub(super) fn certificates(certificates: &[CertificateDer<'_>]) -> String {

@@ -29,7 +29,7 @@ impl DecodeError {
     }
 }
 
-/// Leaves out the bytes, because `main` prints its error in this form.
+/// Prints the error message without the record's bytes, because an error that `main` returns is printed with `Debug`.
 impl fmt::Debug for DecodeError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, out)

@@ -28,8 +28,10 @@ impl ConsumerRecord {
     }
 }
 
-/// The prefix is 0 and an id, or 1 and a GUID, and then the position of the message in its file. No message begins with
-/// these bytes, because they would mean field 0.
+/// Strips a schema registry's prefix from a Protobuf value, if it has one. Returns `None` if the prefix is incomplete.
+///
+/// The prefix is the byte 0 and a schema id, or the byte 1 and a GUID, followed by the position of the message type in
+/// its file. No Protobuf message begins with these bytes, because they would mean field 0.
 fn without_prefix(mut value: Bytes) -> Option<Bytes> {
     let id_bytes = match value.first() {
         Some(0) => 4,

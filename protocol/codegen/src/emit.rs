@@ -368,7 +368,7 @@ impl Context<'_> {
         text + "\n"
     }
 
-    /// Returns whether every version with tags has this tagged field.
+    /// Returns whether this tagged field exists in every flexible version of its message.
     fn always_tagged(&self, field: &Field) -> bool {
         let all = self.message.versions;
         let low = self.message.flexible.map_or(all.low, |from| from.max(all.low));
@@ -421,7 +421,8 @@ impl Context<'_> {
         }
     }
 
-    /// Adds a check for a null that the version does not allow.
+    /// Wraps the generated expression `read` in a check that rejects null, unless the field is nullable in all
+    /// versions.
     fn nullable(&self, read: String, nullable: Versions) -> String {
         if nullable.covers(self.message.versions) {
             read

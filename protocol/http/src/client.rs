@@ -43,7 +43,8 @@ pub struct HttpResponse {
 }
 
 impl HttpClient {
-    /// Returns a client whose requests may go anywhere. That is only for URLs from the process's own configuration.
+    /// Returns a client that connects directly, without any check of the destination. Use it only for URLs from the
+    /// process's own configuration.
     pub fn direct(authorities: Authorities) -> Self {
         Self::new(Arc::new(SystemNetwork), None, authorities)
     }
@@ -77,7 +78,8 @@ impl HttpClient {
         Self { connector: None, pool }
     }
 
-    /// Checks a URL as a connection would, without opening one. A name that the guard lists need not resolve yet.
+    /// Checks whether the client's address guard allows a URL, without opening a connection. A host name that the guard
+    /// lists is accepted even if it does not resolve yet.
     pub async fn check(&self, url: &Uri) -> Result<(), String> {
         let Some(connector) = &self.connector else { return Ok(()) };
         match timeout(OUTGOING_CONNECT_TIME, connector.addresses(url)).await {
@@ -87,7 +89,8 @@ impl HttpClient {
         }
     }
 
-    /// Sends a request that may arrive more than once, and reads at most `body_bytes` of the answer's body.
+    /// Sends a request, and reads at most `body_bytes` of the response's body. The request may be resent, so the server
+    /// may receive it more than once.
     pub async fn send(
         &self,
         request: Request<Bytes>,
@@ -100,7 +103,8 @@ impl HttpClient {
         Ok(HttpResponse { status: head.status, headers: head.headers, body })
     }
 
-    /// Sends a request that may arrive more than once, and returns the answer before its body is read.
+    /// Sends a request, and returns the response before its body is read. The request may be resent, so the server may
+    /// receive it more than once.
     pub async fn begin(
         &self,
         mut request: Request<Bytes>,

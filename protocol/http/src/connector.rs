@@ -76,7 +76,8 @@ pub trait AddressCheck: Send + Sync {
     -> Result<(), String>;
 }
 
-/// Returns the addresses of a host, which is in lower case, if each guard allows all of them.
+/// Resolves a host, which must be in lower case, and returns the addresses to connect to. Fails if any guard forbids
+/// the name or one of its addresses.
 pub async fn allowed_addresses(
     network: &dyn Network,
     guards: &[&dyn AddressCheck],
@@ -171,7 +172,8 @@ impl Connector {
         Ok(Box::new(tls.connect(name, socket).await.map_err(unconnected)?))
     }
 
-    /// Tries one address after another. Each gets its part of the time, so that a silent one does not hide the others.
+    /// Connects to the first address that accepts, trying them in order. Each gets an equal share of the connect
+    /// timeout, so that an unresponsive address does not use it all up.
     async fn dial(&self, addresses: &[SocketAddr]) -> io::Result<Box<dyn Socket>> {
         let time = OUTGOING_CONNECT_TIME / u32::try_from(addresses.len().max(1)).expect("there are few");
         let mut failure = io::Error::other("the name has no address");
@@ -216,7 +218,7 @@ fn unconnected(error: io::Error) -> RequestError {
     })
 }
 
-/// The connector, as the pool calls it.
+/// Adapts a dial function to the service trait through which the HTTP connection pool opens connections.
 #[derive(Clone)]
 pub(crate) struct PoolConnector(pub(crate) Dial);
 
@@ -286,7 +288,8 @@ impl Write for Stream {
     }
 }
 
-/// Lets a write succeed if the server has closed the connection. It may have answered first, and the read finds that out.
+/// Treats a write as fully successful, by returning `all`, if it failed because the server has closed the connection.
+/// The server may have sent a response first, which the next read then finds.
 fn unless_closed<T>(written: io::Result<T>, all: T) -> io::Result<T> {
     match written {
         Err(error) if matches!(error.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset) => Ok(all),

@@ -44,7 +44,8 @@ enum Hosts {
 }
 
 impl Proxy {
-    /// Follows `HTTPS_PROXY` and `NO_PROXY`. A wrong URL fails only the requests that would need it.
+    /// Returns the proxy that the environment variables `HTTPS_PROXY` and `NO_PROXY` configure. An invalid URL fails
+    /// only the requests that would use the proxy.
     pub fn of_environment() -> Self {
         match variable("HTTPS_PROXY") {
             Some(url) => Self::new(parse("HTTPS_PROXY", &url), &variable("NO_PROXY").unwrap_or_default()),
@@ -52,7 +53,7 @@ impl Proxy {
         }
     }
 
-    /// Takes the URL from a setting, and follows `NO_PROXY`.
+    /// Returns the proxy with the URL from a setting, and with the exceptions from the environment variable `NO_PROXY`.
     pub fn of_setting(setting: &str, url: &str) -> Result<Self, String> {
         Ok(Self::new(Ok(parse(setting, url)?), &variable("NO_PROXY").unwrap_or_default()))
     }
@@ -105,7 +106,8 @@ impl Exception {
     }
 }
 
-/// Whether the proxy would take a name for its own host or link. At a link-local address, a cloud would give it its own credentials.
+/// Returns whether a host is `localhost`, or a loopback or link-local address, which a proxy would resolve on its own
+/// machine. At a link-local address, a cloud's metadata service would hand out the proxy's own credentials.
 fn is_local(host: &str) -> bool {
     match host.parse().map(|address: IpAddr| address.to_canonical()) {
         Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_link_local(),

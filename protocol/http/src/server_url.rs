@@ -12,7 +12,7 @@ pub struct ServerUrl {
     /// The host in lower case. An IPv6 address has its brackets.
     pub host: String,
     port: Option<u16>,
-    /// What goes before each route, without a slash at its end.
+    /// The base path that is prepended to the path of each request. It has no trailing slash.
     pub path: String,
     pub login: Option<UrlLogin>,
 }

@@ -55,7 +55,8 @@ impl Certificate {
         fields.version() == Version::V1 && fields.extensions().is_none()
     }
 
-    /// Whether this is a CA's certificate. Version 1 cannot say so: there, every root counts, as in Java and OpenSSL.
+    /// Returns whether this is a CA certificate. X.509 version 1 has no field for that, so every self-issued version 1
+    /// certificate counts as one, as in Java and OpenSSL.
     pub(crate) fn is_authority(&self) -> bool {
         match self.0.tbs_certificate().get_extension::<BasicConstraints>() {
             Ok(Some((_, constraints))) => constraints.ca,

@@ -11,7 +11,8 @@ use crate::certificate::Certificate;
 
 const ELLIPTIC: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
 
-/// Adds the public key to a private key without one. It is that of the first certificate.
+/// Adds the public key of the chain's first certificate to an elliptic-curve private key that lacks it. Other keys are
+/// returned unchanged.
 pub(crate) fn with_public_key(key: PrivateKeyDer<'static>, chain: &[CertificateDer<'_>]) -> PrivateKeyDer<'static> {
     let PrivateKeyDer::Pkcs8(key) = key else { return key };
     match chain.first().and_then(|certificate| completed(key.secret_pkcs8_der(), certificate)) {

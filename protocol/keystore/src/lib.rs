@@ -33,7 +33,7 @@ pub use crate::trust::{Flaw, Purpose, Trust};
 const JAVA_STORES: [([u8; 4], &str); 2] = [([0xfe, 0xed, 0xfe, 0xed], "JKS"), ([0xce; 4], "JCEKS")];
 /// The tag of a sequence, with which everything in DER begins.
 const DER_SEQUENCE: u8 = 0x30;
-/// In BER, the length of a value that has a mark at its end.
+/// The BER length byte for an indefinite length, where a marker ends the value.
 const BER_OPEN_LENGTH: u8 = 0x80;
 const UNKNOWN_FORMAT: &str = "it is neither PEM nor a PKCS#12 key store";
 
@@ -51,7 +51,7 @@ pub struct Passwords<'a> {
 }
 
 impl KeyStore {
-    /// Takes PEM, DER or PKCS#12. Nothing is checked until it is used.
+    /// Wraps bytes in PEM, DER or PKCS#12 format. They are not validated until they are used.
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
         Self(bytes.into())
     }
@@ -185,7 +185,7 @@ fn at_least_one(certificates: Vec<CertificateDer<'static>>) -> Result<Vec<Certif
     Ok(certificates)
 }
 
-/// Returns an encrypted key in the format PKCS#8. Keys of the older format are encrypted with MD5.
+/// Extracts the encrypted PKCS#8 key from PEM text. Fails for the older encrypted key format, which relies on MD5.
 fn encrypted_key(lines: &str) -> Result<Vec<u8>, DecryptError> {
     let (_, key) = lines.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----").ok_or(DecryptError::Algorithm)?;
     let (key, _) = key.split_once("-----END").ok_or(DecryptError::Damaged)?;

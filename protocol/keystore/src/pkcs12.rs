@@ -11,17 +11,19 @@ use x509_cert::der::{self, Any, Decode, Encode, ErrorKind, Tag};
 
 use crate::error::DecryptError;
 
-/// The type of a part that is not encrypted as a whole. The keys are in such parts, each encrypted by itself.
+/// The content type `data`, for a part of a PKCS#12 file that is not encrypted as a whole. Private keys are in such
+/// parts, each encrypted separately.
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
 
 /// What a key store contains.
 pub(crate) struct Pkcs12(Pkcs12Archive);
 
 impl Pkcs12 {
-    /// Reads a key store. Java encrypts its keys with the same password, unless it is told another one.
+    /// Reads and decrypts a PKCS#12 key store. Java encrypts the keys with the store's password, unless it is given a
+    /// separate key password.
     ///
-    /// The checksum is not verified. It needs the password even where nothing is encrypted, and who may write the file may as well
-    /// write one without, as PEM.
+    /// The store's MAC is not verified. That would need the password even if nothing is encrypted, and anyone who can
+    /// write the file could replace it with a PEM file, which has no MAC.
     pub(crate) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<Self, DecryptError> {
         let store = Pfx::from_der(bytes).map_err(|_| DecryptError::Damaged)?;
         let parts = Vec::<ContentInfo>::from_der(store.auth_safe.content.value()).map_err(|_| DecryptError::Damaged)?;

@@ -15,7 +15,7 @@ use crate::version1::readable;
 /// Accepts servers with a trusted certificate.
 #[derive(Debug)]
 pub struct ServerVerifier {
-    /// Whose certificates are trusted.
+    /// The trust store that a server's certificate is verified against.
     pub trust: Arc<Trust>,
     /// The requirement for the name in the server's certificate.
     pub expected: Expected,
@@ -33,8 +33,8 @@ pub enum Expected {
 }
 
 impl ServerVerifier {
-    /// Checks that a certificate is valid for a host. One without host names is for the host in its common name, as in
-    /// Java and OpenSSL. Version 1 has no other field for that.
+    /// Checks that a certificate is valid for a host. If it has no DNS names, its common name is used instead, as in
+    /// Java and OpenSSL. A version 1 certificate has no other field for the host.
     fn verify_host(
         &self,
         certificate: &CertificateDer<'_>,
@@ -63,7 +63,8 @@ impl ServerVerifier {
     }
 }
 
-/// Whether a name is for a host. `*.` stands for one label, before a domain of at least two.
+/// Returns whether a name in a certificate matches a host. A leading `*.` matches exactly one label, and only in front
+/// of a domain with at least two labels.
 fn matches_host(name: &str, host: &str) -> bool {
     if let Some(domain) = name.strip_prefix("*.")
         && domain.contains('.')

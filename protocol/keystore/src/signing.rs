@@ -9,7 +9,8 @@ use crate::certificate::Certificate;
 use crate::elliptic::with_public_key;
 use crate::version1::readable;
 
-/// Returns what one side of a handshake presents and signs with, or what is wrong with the key.
+/// Combines a certificate chain and its private key for use in TLS handshakes. Fails with an explanation if the key is
+/// weak or unsupported, or does not belong to the first certificate.
 pub fn certified_key(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,

@@ -52,7 +52,8 @@ enum Algorithm {
     Curve(&'static str, &'static dyn VerificationAlgorithm),
 }
 
-/// The keys of an identity provider that can sign tokens. Several may have the same name, or none.
+/// The public keys with which an identity provider's tokens are verified (a JWKS). Several keys may have the same key
+/// id, or none.
 #[derive(Default, Debug)]
 pub struct KeySet(Vec<Key>);
 
@@ -110,7 +111,8 @@ impl<'a> SignedToken<'a> {
         Ok(Self { header, algorithm, signed, claims, signature })
     }
 
-    /// Returns the claims if one of these keys has signed the token. If the token or a key has no name, the signature alone decides.
+    /// Verifies the token's signature against these keys, and returns its claims. Keys with a different key id are
+    /// skipped; if the token or a key has no id, the signature alone decides.
     pub fn verify(&self, keys: &KeySet) -> Result<Claims, String> {
         let id = self.header.kid.as_ref();
         let mut reason = match id {
@@ -261,7 +263,7 @@ fn number(field: &Option<String>) -> Option<Vec<u8>> {
     Some(decoded(field)?.into_iter().skip_while(|byte| *byte == 0).collect())
 }
 
-/// Returns a point whose coordinates have `bytes` bytes each.
+/// Encodes the coordinates of an elliptic-curve key as an uncompressed point, with `bytes` bytes for each coordinate.
 fn uncompressed_point(x: &Option<String>, y: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
     const UNCOMPRESSED: u8 = 4;
     let mut point = vec![UNCOMPRESSED];
@@ -277,7 +279,7 @@ fn coordinate(field: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
     Some([vec![0; zeros], number].concat())
 }
 
-/// Returns the beginning of a text, without control characters.
+/// Returns the beginning of an untrusted text for an error message, with control characters replaced by `?`.
 fn shown(text: &str) -> String {
     text.chars().take(SHOWN_LETTERS).map(|character| if character.is_control() { '?' } else { character }).collect()
 }

@@ -18,7 +18,8 @@ use crate::version1::{Upgraded, readable};
 /// The certificates of a trust store, and those that its CAs revoked.
 #[derive(Debug)]
 pub struct Trust {
-    /// All certificates of the trust store. The owner of each is trusted as itself.
+    /// All certificates of the trust store. A peer that presents one of them is trusted directly, regardless of its
+    /// issuer.
     given: Vec<CertificateDer<'static>>,
     /// The trust store's CA certificates, and the CAs of the system if those are trusted.
     roots: RootCertStore,
@@ -61,7 +62,8 @@ impl Trust {
         Self { has_system: true, ..self }
     }
 
-    /// Rejects the certificates in these lists. Returns nothing if a list is not from a trusted CA.
+    /// Adds certificate revocation lists, whose certificates are then rejected. Returns `None` if a list was not issued
+    /// by a trusted CA.
     pub fn with_revoked(self, revoked: Vec<CertRevocationList<'static>>) -> Option<Self> {
         for list in &revoked {
             let is_trusted = self.roots.roots.iter().any(|root| root.subject.as_ref() == list.issuer());
@@ -77,7 +79,8 @@ impl Trust {
         self.given.is_empty() && self.roots.is_empty()
     }
 
-    /// Returns the names that a server sends to clients. Java presents only a certificate that one of them has issued.
+    /// Returns the names of the acceptable issuers, which a server sends when it requests a client certificate. A Java
+    /// client presents only a certificate that one of them has issued.
     pub fn issuers(&self) -> Vec<DistinguishedName> {
         let mut names = self.roots.subjects();
         for certificate in self.own_certificates() {
@@ -142,8 +145,9 @@ impl Trust {
         self.algorithms.supported_schemes()
     }
 
-    /// Whether the common name of a verified certificate is as good as a host name in it. Public CAs do not vouch for it, and limits
-    /// on the hosts of a CA are not checked for it.
+    /// Returns whether the common name of a verified certificate may be trusted as a host name. It may not if public
+    /// CAs are trusted, because they do not vouch for it, or if a CA has name constraints, because they are not checked
+    /// against it. A certificate that is itself in the trust store always qualifies.
     pub(crate) fn vouches_for_common_name(
         &self,
         presented: &CertificateDer<'_>,
@@ -266,7 +270,7 @@ fn weakness_of(chain: &[Certificate], trusted: &[Certificate]) -> Option<String>
     chain.iter().chain(trusted).find_map(Certificate::weak_key)
 }
 
-/// Returns the error that tells the other side what is wrong.
+/// Converts a `webpki` error into the `rustls` error that tells the other side what is wrong with its certificate.
 fn to_tls_error(error: webpki::Error) -> Error {
     let flaw = |reason: &str| Flaw(reason.to_owned()).into();
     match error {

@@ -21,7 +21,8 @@ pub(crate) struct Upgraded {
     signed: Vec<u8>,
 }
 
-/// Returns a certificate in a form of which `webpki` reads the key and the names.
+/// Returns a certificate in a form from which `webpki` can read the key and the names. A version 1 certificate is
+/// rewritten as version 3, and others are unchanged.
 pub(crate) fn readable<'a>(certificate: &'a CertificateDer<'_>) -> CertificateDer<'a> {
     Upgraded::new(certificate).map_or_else(|| certificate.as_ref().into(), |upgraded| upgraded.certificate)
 }

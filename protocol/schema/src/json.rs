@@ -134,7 +134,7 @@ impl<'a> JsonParser<'a> {
         })
     }
 
-    /// Skips spaces and comments.
+    /// Skips white space and comments, and returns the next byte without consuming it.
     fn peek(&mut self) -> Result<Option<u8>, SchemaError> {
         loop {
             let rest = self.rest();
@@ -200,7 +200,8 @@ impl<'a> JsonParser<'a> {
         Ok(Value::Object(members))
     }
 
-    /// Takes the comma before the next item, or the `end` of the list.
+    /// Returns whether an array or object has another item. Consumes the comma before that item, or else the closing
+    /// bracket `end`.
     fn has_next(&mut self, is_first: bool, end: u8) -> Result<bool, SchemaError> {
         if self.take(end)? {
             return Ok(false);

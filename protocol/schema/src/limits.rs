@@ -20,8 +20,8 @@ pub const JSON_BYTES: usize = 16 << 20;
 pub const TYPED_BYTES: usize = 128 << 20;
 /// Maximum length of an Avro name, namespace, alias or symbol.
 pub const AVRO_NAME_BYTES: usize = 1_024;
-/// Most fields that an Avro record may decode for each of its bytes, and for ten bytes more. A field of the type null
-/// takes no bytes.
+/// Limits the number of fields in a decoded Avro record to this many per input byte, with ten extra bytes as an
+/// allowance. The input size alone is no limit, because a field of the type null takes no bytes.
 pub const AVRO_FIELDS_PER_BYTE: usize = 100;
 /// The budget of steps for encoding one record as Avro: defaults to fill in, and union branches to try.
 pub const AVRO_ENCODING_STEPS: usize = 1_000_000;

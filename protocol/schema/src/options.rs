@@ -23,10 +23,12 @@ pub enum Form {
     Stored,
     /// A canonical form, equal for schemas that differ only in spaces, comments, spelling, or irrelevant order.
     Normalized,
-    /// Protobuf: `Normalized`, and also equal wherever the entries of maps stand among nested messages, which clients change when
-    /// they print a schema. It loses the positions of messages, so it is only compared, never stored. Others print `Normalized`.
+    /// For Protobuf: like `Normalized`, but also independent of where map entry messages stand among the nested
+    /// messages, which clients change when they print a schema. It loses the positions of messages, so it is only
+    /// compared, never stored. Other formats print `Normalized`.
     Unordered,
-    /// Protobuf: with a `message` block for the entry of a map that stands before a nested message. For clients that count blocks.
+    /// For Protobuf: prints a map's entry type as an explicit `message` block if a nested message follows it. This is
+    /// for clients that compute message indexes by counting blocks.
     WithEntries,
     /// For Avro: the schema with its referenced types inlined.
     Resolved,

@@ -91,7 +91,8 @@ pub(crate) struct Walk {
 pub(crate) struct TooLarge;
 
 impl Walk {
-    /// Returns the deepest outline that is within the limits. Types that refer to each other can have any number of paths.
+    /// Computes an outline with as many nesting levels as the limits allow, by retrying with fewer levels. Types that
+    /// refer to each other could otherwise expand to any number of paths.
     pub(crate) fn deepest(outline: &dyn Fn(&mut Walk) -> Result<Outline, TooLarge>) -> Result<Outline, RecordError> {
         let types = limits::OUTLINE_TYPES;
         let steps_left = limits::OUTLINE_STEPS;
@@ -113,7 +114,8 @@ impl Walk {
         Ok(())
     }
 
-    /// Returns the outline of a type that has others in it, unless that type is within itself or too deep.
+    /// Computes the outline of the container type `id` by calling `outline`. Returns `Outline::Json` instead if the
+    /// type is recursive or nested too deeply.
     pub(crate) fn enter(
         &mut self,
         id: usize,

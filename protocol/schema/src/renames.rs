@@ -12,7 +12,8 @@ use crate::schema::Schema;
 pub struct Renames(BTreeMap<String, BTreeSet<String>>);
 
 impl Renames {
-    /// Compares the versions of a schema, oldest first. Two names that any type has side by side are no rename.
+    /// Finds the renamed fields in the versions of a schema, given oldest first, by Avro aliases and Protobuf field
+    /// numbers. Two names that occur together in any record or message do not count as a rename.
     pub fn between<'a>(versions: impl IntoIterator<Item = &'a Schema>) -> Self {
         let types: Vec<NamedFields<'_>> = versions.into_iter().flat_map(Schema::named_fields).collect();
 

@@ -84,7 +84,8 @@ impl Schema {
         }
     }
 
-    /// Why this new schema, in its `role`, does not go with the `old` one. Empty if it does.
+    /// Checks this new schema, in its `role` as reader or writer, against the `old` one. Returns the incompatibilities,
+    /// or an empty list if they are compatible.
     pub fn compare(
         &self,
         old: &Schema,
@@ -104,8 +105,8 @@ impl Schema {
         }
     }
 
-    /// Changes that [`Self::compare`] accepts as Avro's own check does, although readers get other values: from one
-    /// logical type or decimal scale to another. A registry rejects them.
+    /// Returns the changes from one Avro logical type or decimal scale to another. [`Self::compare`] accepts them, as
+    /// Avro's own check does, but readers would get wrong values, so a registry rejects them.
     pub fn misreadings(&self, old: &Schema, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         match (&self.0, &old.0) {
             (Parsed::Avro(new), Parsed::Avro(old)) => new.misreadings(old, steps),
@@ -113,7 +114,8 @@ impl Schema {
         }
     }
 
-    /// Changes that are compatible, but may give old values another meaning: adding or removing a logical type of Avro.
+    /// Returns the changes that are compatible, but may give old values another meaning: adding or removing an Avro
+    /// logical type.
     pub fn warnings(&self, old: &Schema, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         match (&self.0, &old.0) {
             (Parsed::Avro(new), Parsed::Avro(old)) => new.warnings(old, steps),
@@ -131,7 +133,8 @@ impl Schema {
         })
     }
 
-    /// Reads the record into a Rust type. If that type is one of another version, `reader` gives names and defaults.
+    /// Deserializes a record into a Rust type. If that type was written for another version of the schema, pass that
+    /// version as `reader`, which supplies field names and defaults.
     pub fn deserialize<T: DeserializeOwned>(&self, payload: &[u8], reader: Option<&Schema>) -> Result<T, ReadError> {
         let datum = match (&self.0, reader.map(|reader| &reader.0)) {
             (Parsed::Avro(schema), Some(Parsed::Avro(reader))) => schema.datum(payload, Some(reader)),
@@ -166,7 +169,8 @@ impl Schema {
         error.into()
     }
 
-    /// The types of the record's values. They are the same for all records of a schema, and in Protobuf of a message.
+    /// Returns the types of a record's values. The result is the same for all records of a schema or, in Protobuf, of a
+    /// message type.
     pub fn outline(&self, payload: &[u8]) -> Result<Outline, RecordError> {
         match &self.0 {
             Parsed::Avro(schema) => Walk::deepest(&|walk| schema.outline(walk)),
@@ -213,7 +217,8 @@ impl Schema {
         self.encode_with_branches(json, message, None, payload)
     }
 
-    /// Names the branches of Avro's unions that [`Schema::encode`] would not choose for the decoded record, as JSON.
+    /// Returns the Avro union branches of a record that [`Schema::encode`] would not choose by itself when given the
+    /// decoded record. The result is JSON, or `None` if there are no such branches.
     pub fn branches(&self, payload: &[u8]) -> Option<String> {
         match &self.0 {
             Parsed::Avro(schema) => schema.branches(payload),

@@ -369,8 +369,9 @@ pub fn validate(bytes: &[u8]) -> Result<BatchHeader, RecordsError> {
     Ok(header)
 }
 
-/// Returns how many records a batch of this size can hold at most: a record has at least 7 bytes, and no codec
-/// compresses better than this. Otherwise a batch of one record could claim two billion offsets.
+/// Returns an upper limit for the number of records in a batch of `total` bytes, based on the minimum record size of 7
+/// bytes and the codec's best possible compression ratio. Without this limit, a batch of one record could claim two
+/// billion offsets.
 fn max_records(codec: Compression, total: usize) -> u64 {
     let ratio = match codec {
         Compression::None => 1,

@@ -61,7 +61,8 @@ pub(super) fn split_off_timestamp(left: &mut &[u8]) -> Result<i64, Malformed> {
     split_off_body(left)?.timestamp_delta()
 }
 
-/// Reads what follows the head of a record. Does not check the headers.
+/// Reads the key, the value and the headers of a record from the bytes after its key length. Does not validate the
+/// headers.
 #[inline(always)]
 pub(super) fn content(mut rest: &[u8], key_length: i64) -> Result<RecordContent<'_>, Malformed> {
     let key = rest.field_bytes(key_length)?;

@@ -74,7 +74,8 @@ impl BatchBuilder {
         Self::without_records(offsets, -1)
     }
 
-    /// Builds an empty batch that readers of a log leave out.
+    /// Builds a filler: an empty batch that only occupies this number of offsets in a log, and that readers of the log
+    /// leave out.
     pub fn filler(offsets: i32) -> BytesMut {
         Self::without_records(offsets, BatchHeader::FILLER_SEQUENCE)
     }

@@ -19,7 +19,8 @@ const XERIAL_HEADER: usize = 16;
 const SNAPPY_RATIO: usize = 22;
 /// Size of a decompressed snappy block.
 const SNAPPY_BLOCK: usize = 32 * 1024;
-/// A snappy block with more decompressed bytes is read piece by piece, which is slower.
+/// A snappy block that decompresses to more than this many bytes is read piece by piece, which is slower but needs less
+/// memory.
 const LONG_SNAPPY_BLOCK: usize = 1 << 20;
 /// From this level on, zstd's default window needs gigabytes of memory, so it is limited to 8 MiB (a power of two),
 /// which every client can read.
@@ -115,8 +116,8 @@ pub fn compress_after_header(
     Ok(batch)
 }
 
-/// Compresses `length` bytes from a source, to at most `limit` bytes. Only the result is completely in memory. There is
-/// room for one copy of it.
+/// Compresses `length` bytes from a source, to at most `limit` bytes. Only the compressed result is held in memory as a
+/// whole, and the memory reservation also covers one copy of it.
 pub(super) fn compress_from(
     codec: Compression,
     level: Option<i32>,
@@ -128,7 +129,8 @@ pub(super) fn compress_from(
     compress_into(LimitedBuffer::new(limit, UNRESERVED_BYTES), codec, level, source, length).map(Bytes::from)
 }
 
-/// Returns about how much memory an encoder needs, if that is much. The size of zstd's tables depends on the level.
+/// Estimates the memory that an encoder needs, or returns 0 if that is negligible. The size of zstd's tables depends on
+/// the level.
 fn encoder_bytes(codec: Compression, level: Option<i32>, length: usize) -> usize {
     let most_bytes = match (codec, level) {
         (Compression::Zstd, Some(ZSTD_LARGE_WINDOW_LEVEL..)) => 144 << 20,
@@ -183,7 +185,7 @@ fn zstd_encoder(
 struct LimitedBuffer {
     bytes: Vec<u8>,
     limit: usize,
-    /// Beyond this length, the buffer needs a new reservation.
+    /// The length up to which the buffer can grow before it needs a new memory reservation.
     reserved_bytes: usize,
     memory: ReservedMemory,
 }
@@ -193,7 +195,7 @@ impl LimitedBuffer {
         Self { bytes: Vec::new(), limit, reserved_bytes, memory: ReservedMemory::default() }
     }
 
-    /// Reserves memory for half as much again, and for a copy of the whole.
+    /// Reserves memory for the buffer to grow to one and a half times `length`, and for a copy of its contents.
     fn reserve_for(&mut self, length: usize) -> Result<(), RecordsError> {
         self.reserved_bytes = length.saturating_add(length / 2);
         self.memory = ReservedMemory::default();
@@ -266,7 +268,8 @@ pub fn decompress_with(
     Ok(memory.attach_to(inflated))
 }
 
-/// Reads until the buffer has more than `most_bytes`. Returns whether the source has ended before.
+/// Appends decompressed bytes to `buffer` until it has more than `most_bytes`. Returns `true` if the source ended
+/// before that.
 fn read_into(buffer: &mut Vec<u8>, mut source: Decompressor<'_>, most_bytes: usize) -> Result<bool, RecordsError> {
     let mut step = vec![0; INFLATE_STEP];
     while buffer.len() <= most_bytes {
@@ -278,7 +281,8 @@ fn read_into(buffer: &mut Vec<u8>, mut source: Decompressor<'_>, most_bytes: usi
     Ok(false)
 }
 
-/// Returns the size of a whole batch's zstd window, or 0 for other codecs. A decoder keeps so much of its output in memory.
+/// Returns the zstd window size of a complete batch, or 0 for other codecs. A decoder keeps that many bytes of its
+/// output in memory.
 pub fn window_bytes(batch: &[u8]) -> usize {
     match BatchHeader::decode(batch).and_then(|header| header.compression()) {
         Ok(Compression::Zstd) => largest_window(batch.get(HEADER_BYTES..).unwrap_or_default()),
@@ -375,7 +379,8 @@ struct SnappyReader<'a> {
     left: &'a [u8],
     block: Vec<u8>,
     given: usize,
-    /// Takes the place of `block`.
+    /// The streaming reader for the current block, used instead of `block` if the block is too large to decompress at
+    /// once.
     long_block: Option<LongBlock<'a>>,
     limit: usize,
 }

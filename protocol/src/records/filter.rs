@@ -38,7 +38,7 @@ pub fn delete_horizon(batch: &Batch) -> Option<i64> {
 pub struct KeyedRecord<K> {
     /// The offset.
     pub offset: i64,
-    /// The sink that has received the key, unless that is null.
+    /// The sink that has received the record's key, or `None` if the key is null.
     pub key: Option<K>,
     /// Whether the value is null.
     pub is_tombstone: bool,
@@ -107,7 +107,8 @@ pub fn filtered<K: KeySink>(
     }
 }
 
-/// Removes the records below a log start. Tombstones get no delete horizon, so the result depends on nothing else.
+/// Removes the records below `log_start` from a batch. It sets no delete horizon for tombstones, so the result depends
+/// only on the batch and the log start.
 pub fn trimmed(batch: &Batch, inflated: usize, log_start: Offset) -> Result<Filtered, RecordsError> {
     if batch.header.base_offset >= log_start.0 {
         return Ok(Filtered::Unchanged);

@@ -4,7 +4,7 @@ use std::io::{Read, Result};
 
 use flate2::bufread::GzDecoder;
 
-/// Decompresses all members in turn, as the Java client does.
+/// A gzip decompressor that reads all concatenated gzip members one after another, as the Java client does.
 pub(super) struct GzipReader<'a> {
     member: GzDecoder<&'a [u8]>,
     has_several_members: bool,
@@ -15,7 +15,7 @@ impl<'a> GzipReader<'a> {
         Self { member: GzDecoder::new(bytes), has_several_members: false }
     }
 
-    /// Whether the reading has come to a second member.
+    /// Returns whether the reader has reached a second gzip member.
     pub(super) fn has_several_members(&self) -> bool {
         self.has_several_members
     }

@@ -18,7 +18,7 @@ use bytes::BytesMut;
 
 use super::record::Header;
 
-/// The longest encoding of a number with 32 bits, which all numbers of a record are but its timestamp.
+/// The maximum length of a 32-bit varint in bytes. All numbers in a record except its timestamp have 32 bits.
 pub(super) const INT_BYTES: u32 = 5;
 /// The longest encoding of a number with 64 bits.
 pub(super) const LONG_BYTES: u32 = 10;

@@ -229,7 +229,8 @@ impl<'a> Lz4Reader<'a> {
         bytes.len()
     }
 
-    /// Returns the first bytes of the buffer, which only grows.
+    /// Returns a slice of `bytes` bytes to decompress a block into. The underlying buffer grows if necessary, and never
+    /// shrinks.
     fn block_buffer(&mut self, bytes: usize) -> &mut [u8] {
         if self.block.len() < bytes {
             self.block = vec![0; bytes];

@@ -13,7 +13,8 @@ pub const UNRESERVED_BYTES: usize = 4 << 20;
 
 static SOURCE: OnceLock<MemorySource> = OnceLock::new();
 
-/// Reserves a number of bytes until its result is dropped, or returns a message for users. It must not wait.
+/// A function that reserves a number of bytes until its result is dropped, or fails with an error message for users. It
+/// must not block.
 pub type MemorySource = fn(usize) -> Result<Box<dyn Send + Sync>, String>;
 
 /// Memory that is reserved until this is dropped.
@@ -42,7 +43,8 @@ pub fn is_limited() -> bool {
     SOURCE.get().is_some()
 }
 
-/// Returns the bytes in a buffer that is not much larger than they are.
+/// Freezes a buffer. If the buffer is mostly unused, copies the bytes instead, so that they do not keep the large
+/// allocation alive.
 pub fn fitted(bytes: BytesMut) -> Bytes {
     if bytes.len() < bytes.capacity() / 8 { Bytes::copy_from_slice(&bytes) } else { bytes.freeze() }
 }

@@ -80,8 +80,8 @@ impl Iterator for Records {
 }
 
 impl Records {
-    /// Fails at the record that has more than this many headers, together with those before it. An empty header has two
-    /// bytes in a batch, and 64 in memory.
+    /// Limits the total number of headers in the batch: iteration fails at the record that exceeds it. An empty header
+    /// takes two bytes in a batch, but 64 in memory.
     #[must_use]
     pub fn with_header_limit(self, headers: usize) -> Self {
         Self { headers_left: headers, ..self }

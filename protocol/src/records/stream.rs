@@ -36,7 +36,7 @@ pub struct RecordStream<'a> {
     number_bytes: u32,
 }
 
-/// What compaction and queues have to know about the rest of a record.
+/// The facts about a record's value and headers that compaction and queues need.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordSummary {
     /// Whether the value is not null.
@@ -46,7 +46,8 @@ pub struct RecordSummary {
 }
 
 impl<'a> RecordStream<'a> {
-    /// Takes a header and the bytes after it. Reading fails once the records exceed `limit` bytes when decompressed.
+    /// Creates a stream over the records of a batch, from its header and the bytes after it. Reading fails once the
+    /// records exceed `limit` bytes when decompressed.
     pub fn new(header: &BatchHeader, payload: &'a [u8], limit: usize) -> Result<Self, RecordsError> {
         let codec = header.compression()?;
         let is_read_in_place = codec == Compression::None && payload.len() <= limit;
@@ -64,13 +65,13 @@ impl<'a> RecordStream<'a> {
         })
     }
 
-    /// Fails at the record that has more than this many headers, together with those that were read before it.
+    /// Limits the total number of headers that are read from the batch: reading fails at the record that exceeds it.
     #[must_use]
     pub fn with_header_limit(self, headers: usize) -> Self {
         Self { headers_left: headers, ..self }
     }
 
-    /// Fails at a number whose encoding is longer than Java's consumer reads.
+    /// Makes the stream reject varints whose encoding is longer than the Java consumer accepts.
     #[must_use]
     pub fn with_short_numbers(self) -> Self {
         Self { number_bytes: INT_BYTES, ..self }
@@ -263,7 +264,8 @@ impl<'a> RecordStream<'a> {
     }
 }
 
-/// No read goes beyond the end of the current record. Keys and values are skipped.
+/// Reads the fields of the current record, and never beyond its end. The bytes of keys and values are skipped instead
+/// of returned.
 impl RecordInput for RecordStream<'_> {
     type Bytes = ();
     type Error = RecordsError;

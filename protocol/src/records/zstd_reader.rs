@@ -26,15 +26,17 @@ const IDLE_CONTEXT_BYTES: usize = 3 << 20;
 
 static IDLE: Mutex<Vec<DCtx<'static>>> = Mutex::new(Vec::new());
 
-/// A streaming zstd decompressor. Dropping it leaves its context to the next one, however far it has read.
+/// A streaming zstd decompressor. When it is dropped, even in the middle of a frame, its zstd context is kept for reuse
+/// by another reader.
 pub(super) struct ZstdReader<'a> {
     frames: &'a [u8],
     input: InBuffer<'a>,
-    /// `None` only while the reader is dropped.
+    /// The zstd decompression context. It is `None` only while the reader is being dropped.
     context: Option<DCtx<'static>>,
     is_between_frames: bool,
     output_bytes: usize,
-    /// The largest window of the frames, once the output is long enough for that to matter.
+    /// The largest window size of the frames. It is computed only once the output is long enough to need a memory
+    /// reservation.
     window_bytes: Option<usize>,
     /// The output may reach this length before the window needs more memory.
     reserved_until: usize,

@@ -44,9 +44,8 @@ pub fn detect(bytes: &[u8], origin: Origin) -> &'static Encoding {
     detector.guess(domain, Utf8Detection::Allow)
 }
 
-/// Returns a stream as UTF-8. It waits for no more input than the next character needs, and fails at invalid bytes.
-///
-/// A stream that is UTF-8 already is returned unchecked.
+/// Wraps a stream in a reader that converts it from `encoding` to UTF-8. The reader waits for no more input than the
+/// next character needs, and fails at invalid bytes. A stream that is already UTF-8 is returned without validation.
 pub fn decoded<'a>(source: impl BufRead + 'a, encoding: &'static Encoding) -> Box<dyn BufRead + 'a> {
     if encoding == UTF_8 {
         return Box::new(source);
@@ -84,7 +83,8 @@ pub fn report_to(reporter: Reporter) {
     }
 }
 
-/// Decodes while it is read. The buffer of each read must hold at least one character, as that of a `BufReader` does.
+/// A reader that converts its source to UTF-8 on the fly. The buffer of each read must have space for at least one
+/// character, as that of a `BufReader` does.
 struct DecodingReader<R> {
     source: R,
     decoder: Decoder,

@@ -84,7 +84,8 @@ fn text_and_encoding(bytes: &[u8]) -> Result<(String, &'static Encoding)> {
     Ok((with_line_feeds(text), encoding))
 }
 
-/// Returns decoded text without the marks that tools add around it. Fails if the file was no text.
+/// Strips a leading byte-order mark and a trailing Ctrl-Z from decoded text. Fails if the text has zero bytes, which
+/// means that the file is binary or in an unsupported encoding.
 fn content(text: &str) -> Result<&str> {
     if text.contains('\0') {
         let reason = "it has zero bytes, as binary files, UTF-32 and UTF-16 without a byte-order mark have";

@@ -61,8 +61,8 @@ pub fn parse_section(text: &str, names: &[&str]) -> Result<Option<Vec<LoginModul
     Ok(names.iter().find_map(|name| sections.remove(*name)))
 }
 
-/// Parses one login module. Errors show the class only if a flag follows it, and number the options: after a stray
-/// quotation mark, any other word may be a part of a password.
+/// Parses one JAAS login module. Errors name the class only if a control flag follows it, and refer to options by
+/// number, because after a stray quotation mark any other word may be part of a password.
 fn module(tokens: &mut impl Iterator<Item = Token>) -> Result<LoginModule, String> {
     let class = match (tokens.next(), tokens.next()) {
         (Some(Token::Word(class)), Some(Token::Word(flag))) if is_flag(&flag) => class,

@@ -11,7 +11,7 @@ use regex::Regex;
 
 use crate::{file, properties};
 
-/// The setting that lists the providers. Their own settings begin with it.
+/// The name of the setting that lists the config providers. It is also the prefix of the providers' own settings.
 const LIST: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 const FILE: &str = "FileConfigProvider";
@@ -22,7 +22,8 @@ const ALLOWED_VARIABLES: &str = "param.allowlist.pattern";
 /// The most placeholders in one value. Each may read a file.
 const MAX_PLACEHOLDERS: usize = 1000;
 
-/// `${NAME:KEY}` and `${NAME:PATH:KEY}`, and `${NAME}` as a shell or Java would replace it.
+/// Matches the placeholders of config providers, `${NAME:KEY}` and `${NAME:PATH:KEY}`, and also a plain `${NAME}` as a
+/// shell or Java would expand it.
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\$\{\s*(?<name>[A-Za-z0-9_./-]+)\s*(?::(?:(?<path>[^}:]*):)?(?<key>[^}]*))?\}")
         .expect("a valid pattern")
@@ -168,8 +169,8 @@ impl Providers {
     }
 }
 
-/// Returns the error for a placeholder without a provider. It shows only the placeholder's form, because that may be a
-/// part of a password by chance.
+/// Returns the error message for a placeholder whose provider is not declared. It shows only the placeholder's form,
+/// because the text may be part of a password that merely looks like a placeholder.
 fn undeclared(form: &str) -> String {
     format!(
         "the value has a placeholder of the form {form}, and {LIST} lists no provider for it. To read a secret from a file, set \

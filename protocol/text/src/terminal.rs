@@ -18,7 +18,7 @@ pub fn escaped(text: &str) -> String {
     plain
 }
 
-/// Escapes all control characters but the line feed. JSON keeps its meaning.
+/// Escapes all control characters except the line feed. If the text is JSON, its meaning does not change.
 pub fn escaped_lines(text: &str) -> String {
     text.split('\n').map(escaped).collect::<Vec<_>>().join("\n")
 }

@@ -6,7 +6,7 @@ use hyper::StatusCode;
 
 use self::FailureKind::{Failed, NotFound};
 
-/// Most characters of a server's own words that an error repeats.
+/// The largest number of characters of a server's error message that our error quotes.
 const QUOTED_CHARS: usize = 300;
 
 /// Why a request has failed. It travels through `object_store` as the source of its error.
@@ -71,7 +71,7 @@ impl Failure {
     }
 }
 
-/// Returns the text of the first element with this name, or nothing.
+/// Returns the text of the first XML element with this name, or an empty string if there is none.
 pub(crate) fn element<'a>(xml: &'a str, name: &str) -> &'a str {
     xml.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default()
 }

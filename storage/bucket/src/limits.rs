@@ -11,11 +11,13 @@ pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100
 pub const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
 /// How often to poll whether an asynchronous copy on the server is complete.
 pub(crate) const BUCKET_COPY_CHECK: Duration = Duration::from_secs(1);
-/// Most objects of one listing. A server that repeats its pages would never end it.
+/// The largest number of objects in one listing. Without it, a server that repeats its pages would make a listing
+/// endless.
 pub(crate) const BUCKET_LISTED_OBJECTS: usize = 10_000_000;
 /// Most bytes of one read from the bucket.
 pub const BUCKET_OBJECT_BYTES: usize = 1 << 30;
-/// Most bytes of an answer to the read of a smaller range, which may be an error.
+/// The minimum limit for the size of the response to a range read. The response for a small range may be an error
+/// message, which is longer than the range.
 pub(crate) const BUCKET_ERROR_BYTES: usize = 64 * 1024;
 /// A file of an upload to a folder is deleted once nobody has written to it for this long.
 pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);

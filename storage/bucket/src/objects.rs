@@ -74,7 +74,8 @@ impl Objects {
         Ok(object.bytes().await?)
     }
 
-    /// Returns the length of an object. The answer does not tell a missing bucket from a missing object.
+    /// Returns the length of an object. The server's response does not distinguish a missing bucket from a missing
+    /// object.
     pub async fn length(&self, key: &str) -> Result<u64, Failure> {
         Ok(self.client.head(&self.path_of(key)?).await?.size)
     }
@@ -142,7 +143,7 @@ impl Objects {
         all_pages(objects, |object| self.key_of(&object.location)).await
     }
 
-    /// Returns the names of the folders directly below one.
+    /// Returns the names of the folders directly below `folder`.
     pub async fn list_folders(&self, folder: &str) -> Result<Vec<String>, Failure> {
         let listing = in_time(self.client.list_with_delimiter(Some(&self.path_of(folder)?))).await?;
         Ok(listing.common_prefixes.iter().filter_map(Path::filename).map(str::to_owned).collect())

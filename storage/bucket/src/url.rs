@@ -105,15 +105,16 @@ fn name_and_prefix(rest: &str, endpoint_setting: &str) -> Result<(String, String
     Ok((name.to_owned(), folders))
 }
 
-/// Returns advice if the URL names an Azure account, as those of the portal and of Hadoop do. Ours must not, because
-/// clients may change the bucket.
+/// Returns advice if a bucket URL names an Azure storage account, as URLs from the Azure portal and from Hadoop do. Our
+/// URLs must not name one, because clients may change the bucket setting.
 fn advice_for_azure(scheme: &str, rest: &str) -> Option<&'static str> {
     let is_hadoop = ["abfs", "abfss", "wasb", "wasbs"].iter().any(|known| scheme.eq_ignore_ascii_case(known));
     let has_account = rest.split('/').next().is_some_and(|host| host.ends_with(".core.windows.net"));
     (is_hadoop || has_account).then_some("write az://CONTAINER/PREFIX, and name the account in AZURE_STORAGE_ACCOUNT")
 }
 
-/// Checks `remote.region`. Its capitals stay, because servers other than AWS compare it as text.
+/// Validates `remote.region`. Uppercase letters are kept, because servers other than AWS compare the region
+/// case-sensitively.
 pub fn parse_region(text: &str) -> Result<String, String> {
     parse_region_setting("remote.region", text)
 }

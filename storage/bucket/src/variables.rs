@@ -1,6 +1,6 @@
 //! The environment variables with the credentials and the address of a bucket.
 
-/// Returns the value of a variable.
+/// A function that returns the value of an environment variable.
 pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Returns a value without the spaces around it, if anything is left.

@@ -48,8 +48,9 @@ impl LogHandle {
     }
 }
 
-/// Reads and notes the timestamp of a segment's first batch. If that is missing or in the future, the time of the file's
-/// last write before the first call counts, which a restart does not change.
+/// Returns and caches the time since which a segment has waited for compaction: the timestamp of its first batch. If
+/// that is missing or in the future, it uses the file's modification time as of the first call, which a restart does
+/// not change.
 fn find_waiting_since(segment: &Segment, now: Timestamp) -> Result<Timestamp, StorageError> {
     let modified = segment.file()?.modified().ok().flatten();
     let mut since = modified.map_or(now, |modified| modified.min(now));

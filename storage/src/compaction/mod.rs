@@ -267,7 +267,7 @@ fn rewrite(
     Ok(done)
 }
 
-/// Returns the offset after these segments.
+/// Returns the offset after the last record of `segments`.
 fn end_of(segments: &[Arc<ListedSegment>]) -> Offset {
     segments.last().map_or(Offset(0), |last| last.overview().next_offset)
 }
@@ -302,7 +302,8 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
     segments
 }
 
-/// Reads the keys of the tombstones that earlier passes have kept, and that may leave now. They get half of the map.
+/// Adds to `newest` the keys of the tombstones that earlier passes have kept, and that have now expired. It stops once
+/// the key map is half full.
 fn read_expired_tombstones(
     shared: &SharedLog,
     segments: &[Arc<ListedSegment>],

@@ -126,7 +126,8 @@ impl<'a> Rules<'a> {
         })
     }
 
-    /// Whether a record stays. `drops_tombstones` says that the tombstones of its batch may leave.
+    /// Whether compaction keeps a record. `drops_tombstones` says that the tombstones of its batch have expired, and
+    /// may be removed.
     fn keeps(&self, record: &KeyedRecord<KeyHash>, drops_tombstones: bool) -> bool {
         if record.offset >= self.until.0 {
             return true;
@@ -362,7 +363,7 @@ pub(super) fn rewritten_bytes(
     Ok(is_changed.then_some(bytes as u64))
 }
 
-/// Deletes the index of a segment durably, so that it cannot come back beside the new file.
+/// Deletes the index file of a segment durably, so that a crash cannot leave it beside the rewritten segment.
 fn remove_old_index(shared: &SharedLog, old: &Segment) -> Result<(), StorageError> {
     if planted!(OldIndexBelieved) {
         return Ok(());

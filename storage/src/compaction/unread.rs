@@ -48,7 +48,8 @@ impl LogHandle {
     }
 }
 
-/// Notes that a batch could not be read, unless an earlier one is known. Below the log start, no reader gets its values.
+/// Records a batch that compaction could not read, unless an earlier one is already recorded. A batch below the log
+/// start is ignored, because no reader gets its values.
 pub(super) fn note(shared: &SharedLog, header: &BatchHeader, error: RecordsError, options: &CompactionOptions) {
     let base_offset = Offset(header.base_offset);
     let next_offset = header.next_offset();
@@ -58,7 +59,7 @@ pub(super) fn note(shared: &SharedLog, header: &BatchHeader, error: RecordsError
     }
 }
 
-/// Whether compaction could not read this batch or an earlier one.
+/// Whether the batch with this header is at or after the first batch that compaction could not read.
 pub(super) fn is_behind_unread(shared: &SharedLog, header: &BatchHeader) -> bool {
     shared.unread_batch.lock().as_ref().is_some_and(|unread| unread.base_offset.0 <= header.base_offset)
 }

@@ -83,7 +83,7 @@ pub trait Disk: Send + Sync {
     fn flush_threads(&self) -> usize {
         0
     }
-    /// From this many files on, one [`DiskFile::sync_file_system`] is faster than syncing each file.
+    /// The number of files from which one [`DiskFile::sync_file_system`] is faster than an fsync of each file.
     fn min_files_for_bulk_sync(&self) -> usize;
     /// An absolute path without symbolic links and `..`, as far as it exists.
     fn real_path(&self, path: &Path) -> PathBuf {

@@ -32,7 +32,7 @@ struct ScratchFile {
     changed: Mutex<Changed>,
 }
 
-/// The changes to the original file.
+/// The changes to a file of the underlying disk, which are kept only in memory.
 struct Changed {
     length: u64,
     /// How many leading bytes of the original file are still visible after truncations.

@@ -25,7 +25,7 @@ pub use crate::policy::DiskWork;
 use crate::policy::{DiskEstimate, DiskPolicy, LeastSizes, PIECES, Round, WorkLines, WritePath};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
-/// The queue of one disk.
+/// The queue that schedules background I/O on one disk, so that flushes keep a low latency.
 #[derive(Debug)]
 pub struct DiskQueue {
     pub(crate) scheduler: Arc<dyn Scheduler>,
@@ -46,7 +46,7 @@ pub struct DiskUse {
 #[derive(Debug)]
 struct State {
     policy: DiskPolicy,
-    /// The threads that wait.
+    /// The threads that wait to start background I/O, by kind of work.
     lines: WorkLines<Arc<Condvar>>,
     done_bytes: u64,
     uses: [DiskUse; DiskWork::ALL.len()],
@@ -204,7 +204,8 @@ impl DiskQueue {
         drop(file.read_at(&mut [0], range.start + length - 1));
     }
 
-    /// Writes bytes of a new file to the device. After an error the file must be given up, because its sync would succeed.
+    /// Writes bytes of a new file, and waits until they are written back to the device. After an error the file must be
+    /// discarded, because a later fsync would not report that error again.
     pub(crate) fn write(&self, work: DiskWork, file: &dyn DiskFile, bytes: &[u8], position: u64) -> io::Result<()> {
         // The kernel may keep all bytes of a write in one large page, and cannot write back a part of that.
         let page_bytes = if work == DiskWork::JournalFile { JOURNAL_PAGE_BYTES } else { LEAST_WINDOW_BYTES / PIECES };

@@ -7,7 +7,7 @@ use highwater_protocol::records::marker::{Marker, TransactionMarker};
 
 use crate::entry::Frame;
 
-/// An aborted transaction, by its marker.
+/// An aborted transaction, as its abort marker in the log describes it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AbortedTransaction {
     /// The id of the producer whose transaction was aborted.

@@ -38,7 +38,8 @@ struct Entry {
     bytes: usize,
 }
 
-/// Holds a segment's index while it is in use. The map ends with the segment, so that a deleted file frees its space.
+/// A cache slot that holds a segment's index while it is in use. The index is unmapped when the segment is dropped, so
+/// that a deleted file frees its space.
 #[derive(Default)]
 pub(crate) struct IndexSlot {
     index: Mutex<Option<Arc<IndexFile>>>,
@@ -124,7 +125,8 @@ impl IndexCache {
 }
 
 impl Entry {
-    /// Drops the index if it was not used recently. Returns whether it no longer counts.
+    /// Evicts the index if it was not used recently. Returns whether this entry no longer counts against the cache's
+    /// limit.
     fn drop_if_idle(&self) -> bool {
         let Some(slot) = self.slot.upgrade() else { return true };
         // Another thread may be rebuilding it right now.

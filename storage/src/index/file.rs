@@ -39,7 +39,7 @@ use crate::terms::TermStart;
 
 const MAGIC: &[u8; 4] = b"HWIX";
 const VERSION: u8 = 3;
-/// The version without aborted transactions.
+/// The index file version that has no section for aborted transactions. It is still written for segments without any.
 const VERSION_WITHOUT_ABORTED: u8 = 2;
 /// The index file version whose timestamps are taken from batch headers, without checking the records.
 const VERSION_WITH_CLAIMS: u8 = 1;
@@ -55,7 +55,7 @@ const _: () = assert!(
     "these numbers are part of the format"
 );
 
-/// The header's description of the segment.
+/// The description of a segment in the header of its index file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Summary {
     pub(crate) bytes: u64,
@@ -134,7 +134,7 @@ impl IndexFile {
         Self::read_header(path, Pages::Memory(bytes), length)
     }
 
-    /// Maps the file and closes it. If that is not possible, it stays open.
+    /// Memory-maps the index file and closes its descriptor. If mapping is not possible, the file stays open.
     pub(crate) fn mapped(mut self) -> Self {
         if let Pages::Open(file) = &self.pages
             && let Some(Ok(map)) = file.descriptor().map(|file| Map::new(file, self.aborted.end_page() * PAGE))

@@ -22,7 +22,7 @@ pub(crate) struct Row {
 pub(crate) struct SegmentRows {
     pub(crate) rows: Vec<Row>,
     pub(crate) internal: Vec<InternalFrame>,
-    /// Ordered by marker.
+    /// The aborted transactions, ordered by the offsets of their markers.
     pub(crate) aborted: Vec<AbortedTransaction>,
 }
 

@@ -68,7 +68,7 @@ pub(crate) struct DecodedRecord {
     pub(crate) change_ranges: Vec<Range<usize>>,
 }
 
-/// The finished pieces of a body, and their checksum.
+/// The already encoded pieces of a journal record's body, and their running checksum.
 #[derive(Default)]
 struct BodyPieces {
     pieces: Vec<Bytes>,

@@ -107,7 +107,8 @@ impl JournalLocation {
         Self { root, folder, reached: 0, has_other_owner: false }
     }
 
-    /// Fails if the data directory is new, although `dir` has a journal of it. Probably its volume is not mounted.
+    /// Fails if the data directory looks new, although `dir` holds a journal that belongs to it. The volume of the data
+    /// directory is then probably not mounted.
     pub fn check_no_journal_waits(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
         if disk.list(&self.root.join(JOURNAL)).is_ok() {
             return Ok(());
@@ -143,7 +144,8 @@ impl JournalLocation {
         self.other_dir() == self.outside(disk, configured).as_deref()
     }
 
-    /// Returns a configured directory, unless it means the journal's usual place in the data directory.
+    /// Returns the real path of the configured journal directory, or `None` if it means the default location in the
+    /// data directory.
     pub fn outside(&self, disk: &dyn Disk, configured: &Path) -> Option<PathBuf> {
         let dir = disk.real_path(configured);
         if dir == self.root || dir == disk.real_path(&self.root.join(JOURNAL)) {
@@ -186,8 +188,8 @@ impl JournalLocation {
         Ok(Self::empty(self.root.clone(), Some(folder)))
     }
 
-    /// Switches to a location in which a new journal is durable. Writing or removing the link is the one step that
-    /// decides, so a start after a crash finds one whole journal or the other.
+    /// Switches to the location `next`, in which a new journal is already durable. Writing or removing the `link` file
+    /// is the atomic commit point, so a start after a crash finds one whole journal or the other.
     pub(crate) fn move_to(self, disk: &dyn Disk, mut next: Self, sequence: u64) -> Result<Self, StorageError> {
         let home = self.root.join(JOURNAL);
         match &next.folder {

@@ -234,8 +234,8 @@ impl Journal {
         self.states.get(&log).copied()
     }
 
-    /// Returns the logs that need a checkpoint before the oldest full file can be reused; if there are many full files,
-    /// before all of them can.
+    /// Returns the logs that need a checkpoint before the oldest full journal file can be reused. If many files are
+    /// full, it returns the logs that block any of them.
     pub fn logs_blocking_reuse(&self) -> Vec<LogId> {
         let hurried = if self.full.len() > FULL_JOURNAL_FILES / 2 { self.full.len() } else { 1 };
         let mut logs: Vec<LogId> = self.full.iter().take(hurried).flat_map(|file| self.logs_needing(file)).collect();
@@ -325,8 +325,8 @@ impl Journal {
         self.free.push(JournalFile::new(number, path, file, length));
     }
 
-    /// Whether the newest record contains entries. Until another record follows, recovery cannot tell damage to it from
-    /// a torn write.
+    /// Whether the newest journal record contains entries, and so needs a following record to prove it durable. Until
+    /// one follows, recovery cannot distinguish damage to it from a torn write.
     pub fn needs_proof(&self) -> bool {
         !self.newest.is_empty()
     }
@@ -361,7 +361,8 @@ impl Journal {
         Ok(self.sequence - 1)
     }
 
-    /// Updates the state of a log, and notes what the current file is needed for.
+    /// Applies a log's changes to the journal's state for that log, and records which of its entries the current file
+    /// holds.
     fn note(&mut self, changed: &LogChanges) {
         self.newest_log = self.newest_log.max(changed.log.0);
         if changed.changes.contains(&Change::Drop) {
@@ -415,8 +416,8 @@ impl Journal {
         self.write_first_record(&BTreeMap::new())
     }
 
-    /// Takes a free file that may be overwritten, preferably with space for `least` bytes and more. Entries never get
-    /// the last one: the checkpoints that free other files need it (safety rule 5).
+    /// Takes a free journal file that may be overwritten, preferably one with space for well over `least` bytes.
+    /// Entries never get the last free file, because the checkpoints that free other files need it (safety rule 5).
     fn take_free_file(&mut self, least: u64, is_for_entries: bool) -> Option<JournalFile> {
         let is_usable = |file: &JournalFile| file.usable_after <= self.durable;
         let usable = self.free.iter().filter(|file| is_usable(file)).count();

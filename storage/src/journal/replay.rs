@@ -152,7 +152,8 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     Ok(replay)
 }
 
-/// Whether a file has a record with this lap id, apart from the valid records of the lap that its first record names.
+/// Whether a journal file has a valid record with the id `lap`, which identifies one use of a file. The valid records
+/// of the use that the file's first record names are not considered.
 fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
     let mut window = Window::new(&file.file);
     for position in file.laps.get(&lap).into_iter().flatten() {
@@ -163,7 +164,8 @@ fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
     Ok(false)
 }
 
-/// Returns the records from a sequence number on, and the one before them in each file, oldest first.
+/// Returns the journal records from the sequence number `from` on, oldest first, together with the last earlier record
+/// of each file.
 fn records_in_order(files: &[ScannedFile], from: u64) -> Vec<(&Arc<OpenFile>, &RecordLocation)> {
     let mut records = Vec::new();
     for file in files {
@@ -193,7 +195,8 @@ pub(super) fn changes_of<'a>(
 }
 
 impl Replay {
-    /// Reads a record that was found valid, and adds what it says.
+    /// Reads a journal record that the scan has found valid, and applies its changes to the replayed state.
+    /// `one_is_missing` says that the record before it is lost.
     fn add_record(
         &mut self,
         window: &mut Window<'_>,

@@ -54,7 +54,7 @@ pub(super) struct RecordLocation {
     pub(super) length: u64,
 }
 
-/// Reads a file piece by piece.
+/// A buffered reader of a journal file, which holds one piece of the file at a time.
 pub(super) struct Window<'a> {
     pub(super) file: &'a Arc<OpenFile>,
     position: u64,

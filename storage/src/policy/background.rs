@@ -32,7 +32,8 @@ pub(super) struct Background {
 }
 
 impl DiskPolicy {
-    /// Returns how many bytes may be at the device at a time. While nothing flushes, this only limits the wait of the first flush.
+    /// Returns how many bytes of background I/O may be in flight. The limit is higher while nothing flushes, because it
+    /// then only bounds the latency of the first flush.
     pub fn window_bytes(&self, now: Duration) -> u64 {
         let estimate = self.estimate();
         let is_flushing = self.background.begun_during_flush.is_some();
@@ -128,7 +129,7 @@ impl DiskPolicy {
         self.background.last_flush_ended = now;
     }
 
-    /// Whether low-priority work has just run unthrottled.
+    /// Whether low-priority background I/O has recently run without a throttle.
     pub(super) fn has_unthrottled_work(&self, now: Duration) -> bool {
         now < self.background.unthrottled_until
     }

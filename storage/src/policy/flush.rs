@@ -72,7 +72,8 @@ pub struct FlushPlan {
     /// they are written.
     most_backlog: u64,
     most_synced_logs: usize,
-    /// While producers wait for write-back, the most bytes that they add to a flush. One with more is *overfull*.
+    /// The most bytes that local producers add to a flush while they get backpressure for write-back; `None` otherwise.
+    /// A larger flush is *overfull*, and syncs its segments.
     overfull_above: Option<u64>,
 }
 
@@ -113,7 +114,8 @@ impl DiskPolicy {
         }
     }
 
-    /// Learns from a flush, and returns the wait before the next one.
+    /// Updates the disk's estimates and limits from a finished flush. Returns how long to wait before the next flush,
+    /// if at all.
     pub fn record_flush(&mut self, flush: FlushObservation, now: Duration) -> Option<GrowthWait> {
         self.flush_limit.record(flush.bytes as u64, flush.logs, flush.time.disk, self.estimate());
         self.flush_limit.record_syncs(flush.synced.logs, flush.time.disk, self.estimate());

@@ -23,7 +23,8 @@ pub(super) const LARGEST_FLUSH_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 #[derive(Debug)]
 pub(super) struct FlushLimit {
     pub(super) bytes: u64,
-    /// The most logs that a flush syncs. Flushes into the journal do not show a limit of IOPS, so this is measured on its own.
+    /// The largest number of logs that one flush may sync. Flushes into the journal do not reveal a limit of IOPS, so
+    /// this is measured separately from the byte limit.
     pub(super) synced_logs: usize,
 }
 

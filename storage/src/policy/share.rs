@@ -27,7 +27,7 @@ impl Share {
         self.bytes >= bytes as u64
     }
 
-    /// Notes that a request of this size has to wait.
+    /// Records that a request of `bytes` bytes has to wait, so that up to that many tokens carry over to later flushes.
     pub fn save_for(&mut self, bytes: usize) {
         self.saves_for = bytes as u64;
     }

@@ -13,7 +13,7 @@ use crate::limits::{
 pub struct WriteBackPlan {
     /// This many bytes may stay dirty, so that small appends can grow into long ranges.
     pub allowed_bytes: u64,
-    /// Logs with fewer dirty bytes are left to their next sync, and do not count.
+    /// Logs with fewer dirty bytes than this are left to their next sync, and do not count towards `allowed_bytes`.
     pub least_log_bytes: u64,
 }
 

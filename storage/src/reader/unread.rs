@@ -39,7 +39,7 @@ impl Batches {
     }
 }
 
-/// What the batches that were read so far add up to.
+/// The running totals of the batches that a count of unread records has read so far.
 #[derive(Default)]
 struct Tally {
     batches: usize,

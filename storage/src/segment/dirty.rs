@@ -13,7 +13,8 @@ impl Segment {
         self.written_back.load(Ordering::Relaxed).clamp(content.synced, content.end)..content.end
     }
 
-    /// Returns the first dirty bytes, which the caller has to write back.
+    /// Returns the range of the first dirty bytes, at most `most` of them, and counts them as written back. The caller
+    /// has to write them back.
     pub(crate) fn take_dirty(&self, most: u64) -> Range<u64> {
         let dirty = self.dirty();
         let end = dirty.end.min(dirty.start.saturating_add(most));

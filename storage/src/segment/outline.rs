@@ -31,7 +31,7 @@ pub(crate) struct Outline {
     details: Option<Box<Details>>,
 }
 
-/// What only a segment with several terms or with unread timestamps needs.
+/// The part of a segment's outline that is needed only if the segment has several terms or unread timestamps.
 struct Details {
     terms: Terms,
     timestamps: SegmentTimestamps,

@@ -61,7 +61,8 @@ impl SegmentIndex {
         Self { stored: Stored { bytes, internal, aborted }, tried_at: bytes, ..Self::default() }
     }
 
-    /// Returns the number of internal frames, if the file alone has the index of a segment with this length.
+    /// Returns the number of internal frames, if the index file alone covers the whole segment of `end` bytes.
+    /// Otherwise returns `None`.
     pub(super) fn stored_internal_frames(&self, end: u64) -> Option<usize> {
         (self.stored.bytes == end && self.recent.rows.is_empty()).then_some(self.stored.internal)
     }
@@ -179,7 +180,7 @@ impl SegmentContent {
         }
     }
 
-    /// The synced part that an index file can describe, if there is one.
+    /// Returns the summary of the synced part of the segment that an index file can describe, if there is such a part.
     fn synced_summary(&self) -> Option<Summary> {
         if self.synced == self.end {
             Some(self.summary())
@@ -303,8 +304,8 @@ impl Segment {
         content.index.store(&summary, rows_from);
     }
 
-    /// Writes the index of all that a start has read so far, and keeps only the last row. These bytes must be below a
-    /// checkpoint.
+    /// Writes the index file for the part of the segment that recovery has read so far, and keeps only the last row in
+    /// memory. These bytes must be below a checkpoint.
     pub(crate) fn index_checkpointed(&self) {
         let end = self.content.read().end;
         self.mark_synced(end);
@@ -413,7 +414,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Looks into the stored part of the index. If the file fails, rebuilds that part and looks again.
+    /// Calls `look` with the part of the index that is in its file. If the file is damaged or unreadable, it rebuilds
+    /// that part and calls `look` again.
     fn look_up<T>(
         &self,
         content: &SegmentContent,
@@ -452,8 +454,8 @@ impl Segment {
         }
     }
 
-    /// Builds the index of the first bytes from their frames. Leaves the file to [`Self::repair_index`]: a reader cannot
-    /// know whether the log was deleted, and the name belongs to another one by now.
+    /// Rebuilds in memory the index of the segment's first `end` bytes from their frames. Writing the file is left to
+    /// [`Self::repair_index`], because a reader cannot know whether the log was deleted and its name reused.
     fn rebuild_index(&self, end: u64) -> Result<IndexFile, StorageError> {
         let mut found = SegmentContent::new(self.base_offset, self.first_index);
         self.walk(self.start(), end, u64::MAX, &mut |at, _| {

@@ -18,7 +18,7 @@ struct Boundary {
     position: u64,
 }
 
-/// The beginnings of the last batches, oldest first.
+/// The offsets and file positions at which a segment's newest batches begin, oldest first.
 #[derive(Default)]
 pub(super) struct Tail(VecDeque<Boundary>);
 

@@ -46,7 +46,7 @@ pub(crate) struct SegmentTimestamps {
     max: Option<i64>,
     /// The highest timestamp in the headers of batches whose records were not read yet.
     max_claimed: Option<i64>,
-    /// The first timestamp.
+    /// The timestamp of the segment's first batch that has one.
     first: Option<i64>,
     /// A version number that rises when a truncation or a reset invalidates the timestamps that were read.
     truncations: u32,
@@ -293,7 +293,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Like [`Self::compute_timestamps`], for a caller that can do with timestamps that are still unread.
+    /// Reads unread timestamps like [`Self::compute_timestamps`], but leaves them unread instead of failing if memory
+    /// is short.
     pub(crate) fn try_to_compute_timestamps(&self, until: i64, left: &mut u64) -> Result<(), StorageError> {
         match self.compute_timestamps(until, left) {
             Err(StorageError::NoMemory(_)) => Ok(()),

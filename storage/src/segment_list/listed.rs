@@ -100,7 +100,8 @@ impl ListedSegment {
         }
     }
 
-    /// Loads a segment that was removed from its list, and returns whether anybody else may still read it.
+    /// Loads a segment that was removed from its list. Also returns whether another thread still holds it, and so may
+    /// read it.
     pub(crate) fn into_loaded(self: Arc<Self>) -> (Arc<Segment>, bool) {
         let segment = self.load();
         // In this order, because a reader may load the segment and then drop its `ListedSegment`.

@@ -169,8 +169,8 @@ impl LogFlush {
         bytes
     }
 
-    /// Whether no durable checkpoint covers the log's last truncation. A replay would repeat that, and remove the only copy
-    /// of later entries (safety rules 1 and 23).
+    /// Whether no durable checkpoint covers the log's last truncation. A replay would then repeat the truncation, and
+    /// remove the only copy of later entries (safety rules 1 and 23).
     fn has_open_truncation(&self) -> bool {
         lacks_checkpoint(&self.log) || self.changes.iter().any(|change| matches!(change, Change::Truncate(_)))
     }

@@ -190,9 +190,9 @@ impl Store {
         if record.is_empty() { Ok(()) } else { self.write_journal(&record) }
     }
 
-    /// Repeats in the current journal file what older files hold of a log that is offline or has no directory. No
-    /// checkpoint will ever cover those entries, so they would keep the old files from being reused, and with them stop
-    /// all other logs.
+    /// Copies a log's entries from older journal files into the current one, for a log that is offline or has no
+    /// directory. No checkpoint will ever cover those entries, so they would keep the old files from being reused,
+    /// which would stop all other logs.
     fn repeat_in_journal(&self, log: LogId) -> Result<(), StorageError> {
         // No other record about the log may come between reading and writing.
         let _one_at_a_time = self.flushing.lock();

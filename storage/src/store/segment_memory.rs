@@ -35,8 +35,8 @@ impl Store {
         }
     }
 
-    /// Moves the rows of the largest holders to their index files, if the budget is exceeded. An index file is always
-    /// written whole, so these free the most for each write.
+    /// Moves index rows from memory to their files if their memory budget is exceeded. It begins with the logs that
+    /// hold the most rows: an index file is always written whole, so these free the most per write.
     pub(super) fn spill_rows(&self) {
         let budget = &self.all_logs.segments.rows;
         if !budget.take_due() {

@@ -94,8 +94,8 @@ impl Store {
         candidates.into_iter().map(|log| (log.dirty_bytes(), log)).filter(|(bytes, _)| *bytes >= least).collect()
     }
 
-    /// How many of the first logs to sync together, so that they share a commit of the file system. Their write-back has to be
-    /// short, or the first ones are dirty again by its end.
+    /// Returns how many of the first `logs` to sync together, so that they share a commit of the file system. The group
+    /// is kept small, or its first logs would be dirty again by the end of its write-back.
     fn group_length(&self, logs: &[LogHandle]) -> usize {
         let most = DIRTY_PIECES * self.write_back_bytes();
         let mut bytes = 0;
@@ -108,7 +108,7 @@ impl Store {
         logs.len()
     }
 
-    /// Writes back what is dirty now. More may arrive meanwhile.
+    /// Writes back all bytes of `logs` that are dirty now. Bytes that are appended meanwhile may stay dirty.
     fn write_back_whole(&self, logs: &[LogHandle]) {
         let mut piece = Piece::default();
         for segment in logs.iter().flat_map(LogHandle::dirty_segments) {

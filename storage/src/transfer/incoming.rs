@@ -179,8 +179,8 @@ impl IncomingTransfer {
         })
     }
 
-    /// Links the file from the current log if that has an equal one. Transferred entries are committed, so no
-    /// truncation can affect them.
+    /// Hard-links a file of the transfer from the current log `in_use`, if that has an equal one, and returns whether
+    /// it did. Transferred entries are committed, so no truncation can affect them.
     fn is_in_use(&self, file: &TransferFile, in_use: Option<&LogHandle>) -> Result<bool, StorageError> {
         let disk = self.files.disk();
         let path = self.path(file);

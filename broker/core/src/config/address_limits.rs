@@ -9,7 +9,8 @@ use super::{ConfigType, Value, list_items};
 pub struct AddressLimits(pub Vec<(IpAddr, usize)>);
 
 impl AddressLimits {
-    /// Returns the limit of an address, if it is listed. Of several, the last one counts.
+    /// Returns the connection limit of an address, if it is listed. If it is listed several times, the last entry
+    /// applies.
     pub fn of(&self, address: IpAddr) -> Option<usize> {
         let listed = self.0.iter().rfind(|(listed, _)| *listed == address.to_canonical());
         listed.map(|(_, limit)| *limit)

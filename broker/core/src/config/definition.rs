@@ -4,10 +4,12 @@ use std::borrow::Cow;
 
 use super::{Setting, Value};
 
-/// The first words of the description of a setting without effect. The command line and the console look for them, too.
+/// The words with which the description of an ignored setting begins. The command line and the console also use them to
+/// recognize such settings.
 const NO_EFFECT: &str = "Has no effect";
 
-/// The definition of a setting. [`crate::settings!`] creates it, and its `const` methods are the clauses there.
+/// The definition of a setting. [`crate::settings!`] creates it, and the clauses of that macro call its `const`
+/// methods.
 #[derive(Clone, Copy, Debug)]
 pub struct ConfigDef {
     /// The name, which is Kafka's if Kafka has the setting.
@@ -20,11 +22,11 @@ pub struct ConfigDef {
     pub read_only: bool,
     /// Whether Apache Kafka lacks the setting.
     pub is_highwater_only: bool,
-    /// The flag of `highwater serve` that sets it.
+    /// The flag of `highwater serve` that sets this setting.
     pub flag: Option<&'static str>,
-    /// The broker settings that it defaults to. The first one that is set wins.
+    /// The broker settings that this setting defaults to. The first one that is set wins.
     pub synonyms: &'static [&'static str],
-    /// The words that a value consists of, if it is a choice.
+    /// The allowed values, if the setting is a choice among fixed words.
     pub words: &'static [&'static str],
     /// The numbers that are allowed.
     pub range: NumberRange,
@@ -70,7 +72,7 @@ pub struct NumberRange {
     pub lowest: Option<i64>,
     /// The highest number.
     pub highest: Option<i64>,
-    /// A number outside these two that has a special meaning, such as -1 for never.
+    /// An allowed number outside the range that has a special meaning, such as -1 for never.
     pub special: Option<i64>,
 }
 
@@ -112,12 +114,12 @@ impl ConfigDef {
         Self { is_highwater_only: true, ..self }
     }
 
-    /// Names the flag of `highwater serve` that sets it.
+    /// Names the flag of `highwater serve` that sets this setting.
     pub const fn flag(self, flag: &'static str) -> Self {
         Self { flag: Some(flag), ..self }
     }
 
-    /// Marks the name of a Java class.
+    /// Marks the setting's value as the name of a Java class.
     pub const fn class(self) -> Self {
         Self { kind: ConfigType::Class, ..self }
     }
@@ -127,13 +129,13 @@ impl ConfigDef {
         Self { kind: ConfigType::Password, ..self }
     }
 
-    /// Rejects lower numbers.
+    /// Sets the lowest number that the setting accepts.
     pub const fn at_least(mut self, lowest: i64) -> Self {
         self.range.lowest = Some(lowest);
         self
     }
 
-    /// Rejects lower and higher numbers.
+    /// Sets the lowest and the highest number that the setting accepts.
     pub const fn between(mut self, lowest: i64, highest: i64) -> Self {
         self.range.highest = Some(highest);
         self.at_least(lowest)
@@ -155,8 +157,8 @@ impl ConfigDef {
         Self { hides_invalid_value: true, ..self }
     }
 
-    /// Names the broker settings that it defaults to. A name that ends in `.minutes` or `.hours` has that unit.
-    /// A synonym of a topic setting needs no declaration of its own if it has the same type, default and range.
+    /// Names the broker settings that this setting defaults to. A name that ends in `.minutes` or `.hours` has that
+    /// unit. A synonym of a topic setting needs no declaration of its own if it has the same type, default and range.
     pub const fn synonyms(self, synonyms: &'static [&'static str]) -> Self {
         Self { synonyms, ..self }
     }
@@ -231,13 +233,13 @@ impl ConfigDef {
         (self.spelling)(&self.normalized(value)).unwrap_or_else(|_| value.to_owned())
     }
 
-    /// Removes what never matters in a value, so that [`Value::parse`] can read it.
+    /// Trims a value, and converts it to lower case if the setting ignores case, so that [`Value::parse`] can read it.
     pub(super) fn normalized<'a>(&self, value: &'a str) -> Cow<'a, str> {
         let value = value.trim();
         if self.ignores_case { Cow::Owned(value.to_lowercase()) } else { Cow::Borrowed(value) }
     }
 
-    /// Returns the broker setting of this name that is the default of this topic setting.
+    /// Returns the definition of the broker setting `name`, which provides the default for this topic setting.
     pub(super) fn as_default(&self, name: &'static str) -> Self {
         Self { name, synonyms: &[], default_of: Some(self.name), ..*self }
     }
@@ -273,7 +275,7 @@ impl NumberRange {
         }
     }
 
-    /// Checks a value that has the type of its setting.
+    /// Checks that a value is within the range. The value must already have been checked against the setting's type.
     fn check(self, value: &str) -> Result<(), String> {
         let Some(lowest) = self.lowest else { return Ok(()) };
         // The ends of all ranges are small enough to be exact as floating-point numbers.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::{ConfigDef, Settings, Value, Values, table};
 
-/// The source of a value, nearest first.
+/// Where the value of a setting comes from. The variants are in order of precedence, the highest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Source {
     /// Set on the topic.
@@ -51,7 +51,7 @@ pub struct ResourceSettings<'a> {
     broker: BrokerSettings<'a>,
 }
 
-/// A text that is set, with its name in its source.
+/// The unparsed value of a setting, with the source that sets it and the name that it has there.
 struct SetText<'a> {
     name: &'static str,
     text: Cow<'a, str>,
@@ -79,7 +79,7 @@ impl<'a> BrokerSettings<'a> {
         Self { broker: &NONE, default_broker: &NONE, fixed }
     }
 
-    /// Returns all values of a broker setting. The first one is in force.
+    /// Returns the values of a broker setting from all sources, in order of precedence. The first value is in force.
     pub fn describe(&self, definition: &ConfigDef) -> Vec<ConfigValue> {
         let default_name = definition.default.map(|_| definition.name);
         described(definition, self.texts(&[definition.name]), default_name)
@@ -92,7 +92,7 @@ impl<'a> BrokerSettings<'a> {
         (lowest, highest)
     }
 
-    /// Returns the text of the first of these names in each source, the nearest source first.
+    /// Returns, for each source in order of precedence, the unparsed value of the first of `names` that is set there.
     fn texts(&self, names: &[&'static str]) -> impl Iterator<Item = SetText<'a>> {
         let sources =
             [(Source::Broker, self.broker), (Source::DefaultBroker, self.default_broker), (Source::Static, self.fixed)];
@@ -109,17 +109,17 @@ impl Values for BrokerSettings<'_> {
 }
 
 impl<'a> ResourceSettings<'a> {
-    /// Returns the settings of a topic that has set `own`.
+    /// Returns the settings of a topic whose explicitly set values are `own`.
     pub fn of_topic(own: &'a Settings, broker: BrokerSettings<'a>) -> Self {
         Self { own, source: Source::Topic, broker }
     }
 
-    /// Returns the settings of a group that has set `own`.
+    /// Returns the settings of a group whose explicitly set values are `own`.
     pub fn of_group(own: &'a Settings, broker: BrokerSettings<'a>) -> Self {
         Self { own, source: Source::Group, broker }
     }
 
-    /// Returns all values of a setting. The first one is in force.
+    /// Returns the values of a setting from all sources, in order of precedence. The first value is in force.
     pub fn describe(&self, definition: &ConfigDef) -> Vec<ConfigValue> {
         described(definition, self.texts(definition), self.name_of_default(definition))
     }
@@ -138,7 +138,8 @@ impl<'a> ResourceSettings<'a> {
         synonym.filter(|name| table::BROKER.find(name).is_some_and(|behind| behind.default.is_some()))
     }
 
-    /// Returns the texts that are set for a setting, in its own unit. The nearest source is first.
+    /// Returns the unparsed values that are set for a setting, in order of precedence. Values of synonyms are converted
+    /// to the setting's own unit.
     fn texts(&self, definition: &ConfigDef) -> impl Iterator<Item = SetText<'a>> {
         let name = definition.name;
         let own = self.own.get(name).map(|text| SetText {
@@ -150,7 +151,7 @@ impl<'a> ResourceSettings<'a> {
         own.into_iter().chain(inherited)
     }
 
-    /// Moves the value of a group into the limits of the broker, which may have changed since it was set.
+    /// Clamps the value of a group setting to the broker's limits, which may have changed since the value was set.
     fn within_limits(&self, definition: &ConfigDef, text: &'a str) -> Cow<'a, str> {
         if definition.upper_limit.is_none() {
             return text.into();
@@ -167,7 +168,8 @@ impl Values for ResourceSettings<'_> {
 }
 
 impl SetText<'_> {
-    /// Converts the value of a synonym in minutes or hours. A negative one means no limit, in any unit.
+    /// Converts the value of a synonym from minutes or hours to milliseconds. A negative value means no limit, in any
+    /// unit.
     fn in_milliseconds(self) -> Self {
         let unit_ms = match self.name.rsplit('.').next() {
             Some("minutes") => 60_000,

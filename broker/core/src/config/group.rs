@@ -125,7 +125,7 @@ impl ConsumerConfig {
         }
     }
 
-    /// Returns the settings in force for a group that has set `own`.
+    /// Returns the settings in force for a consumer group whose explicitly set values are `own`.
     pub fn for_group(&self, own: &Settings) -> ConsumerSettings {
         ConsumerSettings {
             session_timeout_ms: u64::try_from(self.session_timeout_ms.of(own)).unwrap_or(0),
@@ -141,14 +141,14 @@ impl ConsumerConfig {
 }
 
 impl LimitedValue {
-    /// Reads what a broker has for a group setting: its default, and its limits.
+    /// Reads the broker's default and limits for a group setting.
     pub(super) fn new(setting: Setting<i32>, broker: &BrokerSettings<'_>) -> Self {
         let value = setting.get(&ResourceSettings::of_group(&Settings::new(), *broker));
         let (min, max) = broker.limits_of(setting.definition());
         Self { setting, value, min, max }
     }
 
-    /// Returns the value in force for a group that has set `own`.
+    /// Returns the value in force for a group whose explicitly set values are `own`.
     pub(super) fn of(&self, own: &Settings) -> i32 {
         self.setting.if_set(own).map_or(self.value, |own| self.nearest(own))
     }
@@ -162,7 +162,7 @@ impl LimitedValue {
 impl Assignor {
     const ALL: [Self; 2] = [Self::Uniform, Self::Range];
 
-    /// Returns Kafka's name.
+    /// Returns the name that Kafka uses for this assignor.
     pub fn name(self) -> &'static str {
         match self {
             Self::Uniform => "uniform",

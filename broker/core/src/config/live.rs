@@ -29,7 +29,7 @@ const CLIENT_ATTRIBUTES: [&str; 6] = [
     "client_source_port",
 ];
 
-/// Adds the words that a list lacks to its end.
+/// Appends the items of `added` to a comma-separated list, except those that it already contains.
 pub(crate) fn append(list: &str, added: &str) -> String {
     // Appending an empty list means appending one empty word, which no choice accepts.
     let added = if added.is_empty() { vec![""] } else { list_items(added).collect() };
@@ -60,7 +60,7 @@ pub(crate) fn belongs_to_node(name: &str) -> bool {
     PREFIXES.iter().any(|prefix| name.starts_with(prefix)) || NAMES.contains(&name)
 }
 
-/// Checks the canonical new value of a broker that has the settings `now`.
+/// Checks a new value for a broker setting, given in its canonical spelling. `now` has the broker's current settings.
 pub(crate) fn check_broker_value(definition: &ConfigDef, now: &Settings, value: &str) -> Result<(), String> {
     let name = definition.name;
     for setting in [MAX_CONNECTIONS, MAX_CONNECTIONS_PER_IP] {
@@ -98,7 +98,7 @@ fn check_threads(definition: &ConfigDef, now: &Settings, value: &str) -> Result<
     Err(format!("{} is {current}, and can only change to a value between {low} and {high}", definition.name))
 }
 
-/// Checks the canonical new value of a group against the broker settings that limit it.
+/// Checks a new value for a group setting, given in its canonical spelling, against the broker settings that limit it.
 pub(crate) fn check_group_value(
     definition: &ConfigDef,
     value: &str,
@@ -138,7 +138,8 @@ fn is_pattern(word: &str) -> bool {
     })
 }
 
-/// Whether a pattern is not empty and its brackets are balanced. Patterns have no effect here.
+/// Whether a client metrics pattern is not empty and its brackets are balanced. It is not checked further, because
+/// Highwater does not use these patterns.
 fn has_balanced_brackets(pattern: &str) -> bool {
     !pattern.is_empty()
         && pattern.matches('[').count() == pattern.matches(']').count()

@@ -19,7 +19,7 @@ pub struct SchemaRules {
     pub value: SchemaRule,
 }
 
-/// The rule for keys, or for values.
+/// How the keys or the values of a topic's records are validated against schemas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SchemaRule {
     /// `….schema.validation`
@@ -68,8 +68,8 @@ crate::choice! {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SchemaContext(pub String);
 
-/// The settings for keys, or for values. Each has our name and Confluent's, and the one that differs from its default
-/// applies.
+/// The settings that control schema validation for either keys or values. Each exists under Highwater's name and under
+/// Confluent's, and the one that differs from its default applies.
 struct RuleSettings {
     validation: Setting<Validation>,
     confluent_validation: Setting<bool>,
@@ -97,7 +97,7 @@ impl SchemaRules {
         Self { context: SCHEMA_CONTEXT.get(topic).0, key: OF_KEYS.rule(topic), value: OF_VALUES.rule(topic) }
     }
 
-    /// Whether a produce checks anything.
+    /// Whether the keys or values of produced records are validated against schemas.
     pub fn validates(&self) -> bool {
         self.key.validation != Validation::None || self.value.validation != Validation::None
     }
@@ -156,7 +156,7 @@ impl Value for SchemaContext {
     }
 }
 
-/// Checks that the two names of a setting do not contradict each other.
+/// Checks that a topic's schema settings under Highwater's names do not contradict those under Confluent's names.
 pub(super) fn check_other_names(topic: &Settings) -> Result<(), String> {
     OF_KEYS.check(topic)?;
     OF_VALUES.check(topic)

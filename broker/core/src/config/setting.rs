@@ -94,12 +94,12 @@ impl<T: Value> Setting<T> {
 }
 
 impl<T: Value + Into<i64>> Setting<T> {
-    /// Returns the number in force as a limit. A negative one means no limit.
+    /// Returns the setting's value as a limit. A negative value means no limit.
     pub fn limit(self, values: &impl Values) -> u64 {
         u64::try_from(self.get(values).into()).unwrap_or(u64::MAX)
     }
 
-    /// Returns the number in force as a limit for something in memory. A negative one means no limit.
+    /// Returns the setting's value as a limit for an in-memory size. A negative value means no limit.
     pub fn size_limit(self, values: &impl Values) -> usize {
         usize::try_from(self.limit(values)).unwrap_or(usize::MAX)
     }

@@ -47,7 +47,8 @@ pub struct ShareConfig {
     assignment_interval_ms: LimitedValue,
     lock_ms: LimitedValue,
     attempt_limit: LimitedValue,
-    /// Whether `group.share.delivery.count.limit` is set. It then counts for all groups.
+    /// Whether `group.share.delivery.count.limit` is set on the broker. If so, it is the default for all groups,
+    /// whichever client created them.
     has_attempt_limit: bool,
     window: LimitedValue,
     /// `group.share.max.size`
@@ -94,7 +95,7 @@ impl ShareConfig {
         (!self.has_attempt_limit).then(|| self.attempt_limit.nearest(preferred))
     }
 
-    /// Returns the settings in force for a group that has set `own`.
+    /// Returns the settings in force for a share group whose explicitly set values are `own`.
     pub fn for_group(&self, own: &Settings) -> ShareSettings {
         let positive = |value: &LimitedValue| value.of(own).max(1).unsigned_abs();
         ShareSettings {

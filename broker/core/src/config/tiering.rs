@@ -9,9 +9,9 @@ use super::{ConfigType, Value};
 /// The value of `remote.credentials`: where the keys of the bucket come from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BucketCredentials {
-    /// AWS's usual variables.
+    /// The keys come from the standard AWS environment variables.
     Environment,
-    /// The metadata service of the host.
+    /// The keys come from the host's instance metadata service.
     Instance,
 }
 
@@ -81,8 +81,8 @@ impl TieringConfig {
         }
     }
 
-    /// Whether the records in the bucket are to be deleted. That needs `remote.log.delete.on.disable`, because settings
-    /// that merely lack tiering may be outdated.
+    /// Whether the topic's tiered records have to be deleted from the bucket. Tiering must be off and
+    /// `remote.log.delete.on.disable` must be set, because settings that merely have tiering off may be outdated.
     pub fn drops_rows(&self) -> bool {
         !self.is_enabled && self.deletes_on_disable
     }
@@ -106,7 +106,7 @@ impl RemoteConfig {
         }
     }
 
-    /// Returns how long deleted records may wait in a file or an object that has to be written again without them.
+    /// Returns how long deleted records may remain in a file or a bucket object before it is rewritten without them.
     pub fn erasure_pause_ms(&self) -> u64 {
         self.delete_delay_ms / 2
     }

@@ -95,7 +95,7 @@ pub struct TopicConfig {
     pub takes_dead_letters: bool,
     /// `schema.context`, and the validation of keys and values.
     pub schemas: SchemaRules,
-    /// `remote.storage.enable`, and what belongs to it.
+    /// `remote.storage.enable` and the topic's other tiering settings.
     pub tiering: TieringConfig,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_expiration_ms: u64,
@@ -103,11 +103,11 @@ pub struct TopicConfig {
     pub mirror: Option<MirrorConfig>,
     /// Whether `highwater.version` promises that every leader validates the records of produced batches.
     pub has_validated_batches: bool,
-    /// The limits of its prefixes, the shortest prefix first.
+    /// The disk limits of the name prefixes that match this topic, the shortest prefix first.
     pub disk_limits: Vec<DiskLimit>,
 }
 
-/// How much of the disks the topics with a prefix may take together.
+/// The disk space that all topics with a name prefix may use together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct DiskLimit {
     /// The prefix of the topics' names.
@@ -141,7 +141,7 @@ impl TopicConfig {
         Some(format!("the record batch has {bytes} bytes, but the topic's max.message.bytes is {limit}"))
     }
 
-    /// Returns the settings in force on a broker for a topic that has set `own`.
+    /// Returns the settings in force on a broker for a topic whose explicitly set values are `own`.
     pub fn of(own: &Settings, broker: BrokerSettings<'_>) -> Self {
         let topic = &ResourceSettings::of_topic(own, broker);
         Self {
@@ -181,7 +181,8 @@ impl TopicConfig {
         self.cleanup_policy.delete
     }
 
-    /// Whether the topic is compacted. One that is tiered or has delayed delivery never is, even with that default.
+    /// Whether the topic is compacted. A topic that is tiered or has delayed delivery is never compacted, even if the
+    /// broker's default policy is `compact`.
     pub fn compacts(&self) -> bool {
         self.cleanup_policy.compact && !self.delays_delivery && !self.tiering.is_enabled
     }
@@ -239,7 +240,8 @@ impl Value for CleanupPolicy {
         Ok(policy)
     }
 
-    /// The words keep their order, so that a tool reads back what it has set.
+    /// Returns the canonical spelling of a cleanup policy. The words keep their order, so that a tool reads back what
+    /// it has set.
     fn canonical(text: &str) -> Result<String, String> {
         Self::parse(text)?;
         Ok(Vec::from_iter(list_items(text)).join(","))

@@ -8,13 +8,13 @@ use super::ConfigType;
 pub trait Value: Sized {
     /// The type that DescribeConfigs reports for such a value.
     const KIND: ConfigType;
-    /// The words that it consists of, if it is a choice.
+    /// The allowed values, if this type is a choice among fixed words.
     const WORDS: &'static [&'static str] = &[];
 
     /// Reads text that has no white space around it. The error says what is allowed.
     fn parse(text: &str) -> Result<Self, String>;
 
-    /// Returns the spelling of the same value that clients get.
+    /// Checks a value, and returns the canonical spelling in which clients see it.
     fn canonical(text: &str) -> Result<String, String> {
         Self::parse(text)?;
         Ok(text.to_owned())
@@ -141,7 +141,8 @@ impl<T: Value> Value for Option<T> {
         if text.is_empty() { Ok(None) } else { T::parse(text).map(Some) }
     }
 
-    /// As in Kafka, a number cannot be set to an empty text.
+    /// Returns the canonical spelling of an optional value. As in Kafka, only a text setting may be empty; a number may
+    /// not.
     fn canonical(text: &str) -> Result<String, String> {
         if text.is_empty() && T::KIND == ConfigType::Text { Ok(String::new()) } else { T::canonical(text) }
     }

@@ -30,7 +30,7 @@ pub struct SavedState {
     /// The topics of users, sorted by name.
     #[prost(message, repeated, tag = "1")]
     pub topics: Vec<SavedTopic>,
-    /// The deleted topics whose folders remain.
+    /// The deleted topics whose folders are still in the bucket.
     #[prost(message, repeated, tag = "2")]
     pub deleted: Vec<DeletedTopic>,
     /// ACLs, quotas, settings, schemas and subscriptions, in the order in which they are restored.
@@ -42,7 +42,7 @@ pub struct SavedState {
     /// The names of the settings that are left out: those of single nodes, and those that may be secret.
     #[prost(string, repeated, tag = "5")]
     pub omitted_settings: Vec<String>,
-    /// The clusters that it was restored from, the newest first.
+    /// The ids of the clusters that the saved cluster was restored from, the newest first.
     #[prost(bytes = "vec", repeated, tag = "6")]
     pub(super) origins: Vec<Vec<u8>>,
     /// The first producer id that was not yet allocated to any node.
@@ -52,7 +52,7 @@ pub struct SavedState {
     /// incomplete.
     #[prost(bool, tag = "8")]
     pub is_restoring: bool,
-    /// The names of the mirrors that are not promoted. Their settings have secrets.
+    /// The names of the mirrors that are not promoted. Their settings are not saved, because they contain secrets.
     #[prost(string, repeated, tag = "9")]
     pub mirrors: Vec<String>,
     /// The ACLs and quotas that mirrors have copied. They are not in `changes`, where older releases would reject them.
@@ -81,7 +81,7 @@ pub struct SavedTopic {
     /// The topic's own settings.
     #[prost(btree_map = "string, string", tag = "6")]
     pub settings: Settings,
-    /// Where the topic's partitions begin. A restore fills this in.
+    /// The initial offsets and term of each of the topic's partitions. A restore fills this in.
     #[prost(message, repeated, tag = "7")]
     pub beginnings: Vec<Beginning>,
 }
@@ -98,7 +98,7 @@ pub struct UsedIds {
 }
 
 impl SavedState {
-    /// Returns what a backup has of an image.
+    /// Returns the parts of an image that a backup stores.
     pub fn of(image: &Image) -> Self {
         let mut state = Self {
             origins: image.bucket.origins.iter().map(|id| id.as_bytes().to_vec()).collect(),
@@ -134,12 +134,13 @@ impl SavedState {
         registry
     }
 
-    /// Returns the highest ids that its cluster had given out.
+    /// Returns the highest schema id and producer id that the saved cluster had allocated.
     pub fn used_ids(&self) -> UsedIds {
         UsedIds { schema: self.registry().last_id(), producer: self.next_producer_id }
     }
 
-    /// Lets a restore of this state continue above ids that were given out since.
+    /// Raises the id counters of this state to at least `used`, so that a restored cluster does not reuse ids that were
+    /// allocated after the backup.
     pub fn raise_ids(&mut self, used: UsedIds) {
         self.next_producer_id = self.next_producer_id.max(used.producer);
         self.changes.push(self.registry().raise_ids(used.schema));
@@ -294,7 +295,7 @@ impl UsedIds {
 }
 
 impl SavedTopic {
-    /// Returns what a backup has of a topic.
+    /// Returns a topic in the form in which a backup stores it.
     pub fn of(image: &Image, topic: &Topic) -> Self {
         let count = |number: usize| u32::try_from(number).expect("the number of replicas is limited");
         Self {

@@ -76,7 +76,8 @@ pub(super) enum Kind {
     NextReplica(u32),
     #[prost(message, tag = "8")]
     Feature(FeatureChange),
-    /// In snapshots only, where each feature has one level: the epoch counts earlier levels too.
+    /// Sets the features epoch. Only snapshots contain this change: they have one level for each feature, but the epoch
+    /// also counts earlier changes of levels.
     #[prost(int64, tag = "9")]
     FeaturesEpoch(i64),
     /// The controller's own Raft group.
@@ -109,7 +110,7 @@ pub(super) enum Kind {
     Node(NodeEntry),
     #[prost(int32, tag = "21")]
     NodeForgotten(i32),
-    /// The nodes that vote in the controller's Raft group; none for all.
+    /// The nodes that vote in the controller's Raft group. An empty list means that all nodes vote.
     #[prost(message, tag = "22")]
     Voters(NodeIds),
     #[prost(message, tag = "23")]
@@ -132,7 +133,7 @@ pub(super) enum Kind {
     Restore(RestoreState),
     #[prost(message, tag = "31")]
     Mirror(StoredMirrorChange),
-    /// Replaces all findings.
+    /// Replaces the list of findings, which are the items that a restore or a promotion could not carry over.
     #[prost(message, tag = "32")]
     Findings(KeptFindings),
     /// Replaces the limits of a prefix.

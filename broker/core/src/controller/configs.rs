@@ -30,13 +30,14 @@ use crate::rejection::Rejection;
 
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;
-/// A value up to this length needs no free memory. A setting may be what ends the shortage.
+/// A value up to this length is accepted even without free memory, because changing a setting may be what ends the
+/// shortage.
 const SMALL_VALUE_BYTES: usize = 256;
-/// Most groups with settings of their own. A group need not exist to get some.
+/// Maximum number of groups with settings of their own. Settings can be stored for a group that does not exist.
 const MAX_CONFIGURED_GROUPS: usize = 100_000;
 /// Most subscriptions to client metrics.
 const MAX_SUBSCRIPTIONS: usize = 1000;
-/// Most settings of a broker, which accepts unknown names.
+/// Maximum number of settings of one resource. Only brokers can reach it, because they accept unknown names.
 const MAX_SETTINGS: usize = 1000;
 
 const SET: i8 = 0;
@@ -58,7 +59,7 @@ struct ConfigOperation<'a> {
     value: Option<&'a str>,
 }
 
-/// What becomes of the settings that an update does not name.
+/// What an update does with the existing settings that it does not name.
 #[derive(Clone, Copy)]
 enum Unnamed {
     Kept,
@@ -88,7 +89,8 @@ impl SettingBudgets {
         Self { groups: self.groups.within_memory(free_bytes), free_bytes, ..self }
     }
 
-    /// Takes the memory by which the long values of a resource grow.
+    /// Deducts the growth of a resource's long values from the free memory, or rejects the update if there is not
+    /// enough.
     fn take_value_bytes(&mut self, now: &Settings, after: &Settings) -> Result<(), Rejection> {
         let mut added_bytes = 0;
         for (name, value) in after.iter().filter(|(_, value)| value.len() > SMALL_VALUE_BYTES) {
@@ -215,7 +217,7 @@ pub(super) fn set(
     config_changes(image, fixed, &update, false, &mut SettingBudgets::of(image), Unnamed::Kept)
 }
 
-/// Returns the changes that give a topic these settings, and no others.
+/// Returns the changes that replace all of a topic's settings with `settings`.
 pub(super) fn replace_of_topic(
     image: &Image,
     fixed: &Settings,
@@ -369,8 +371,8 @@ fn new_value(
     }
 }
 
-/// Checks a value, and returns its canonical spelling. Like Kafka, rejects that of a broker with INVALID_REQUEST, and
-/// that of another resource with INVALID_CONFIG.
+/// Checks a value, and returns its canonical spelling. As in Kafka, an invalid value is rejected with INVALID_REQUEST
+/// for a broker, and with INVALID_CONFIG for other resources.
 fn checked_value(
     kind: ResourceType,
     def: &ConfigDef,
@@ -442,12 +444,12 @@ fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejectio
     Ok(())
 }
 
-/// Returns the policy that topics without their own get from these settings of a broker.
+/// Returns the default cleanup policy that a broker with these settings applies to topics that set none.
 fn default_policy(broker: &Settings) -> CleanupPolicy {
     CLEANUP_POLICY.get(&ResourceSettings::of_topic(&Settings::new(), BrokerSettings::at_start(broker)))
 }
 
-/// Checks the name of a group's topic for dead letters. An empty one turns them off.
+/// Checks the name of a group's dead-letter topic. An empty name turns dead letters off.
 fn check_dead_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
     if name.is_empty() {
         return Ok(());

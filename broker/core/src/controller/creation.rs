@@ -51,8 +51,8 @@ pub(super) fn create(
     })
 }
 
-/// Returns the changes that create a topic of a backup, with its id and its target of replicas. Its name may collide
-/// with others of the backup, as those of one request may.
+/// Returns the changes that create a topic from a backup, with its original id and target replication factor. Its name
+/// may collide with other names in the backup, as the names within one request may.
 pub(super) fn create_restored(
     image: &Image,
     topic: &CreatableTopic,

@@ -14,7 +14,8 @@ pub(super) struct Deciding<'a> {
     pub(super) free_memory: &'a FreeMemory,
     /// The wall clock, for timestamps.
     pub(super) wall: Timestamp,
-    /// The earliest time that may be right while clocks disagree. Logins expire by it.
+    /// The earliest time that may be correct while the nodes' clocks disagree. Login expiry uses this time, so that no
+    /// login expires early.
     pub(super) earliest: Timestamp,
 }
 

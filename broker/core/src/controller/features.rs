@@ -27,7 +27,8 @@ pub const BASE_LEVEL: i16 = 16;
 const ACLS_LEVEL: i16 = 2;
 /// The first level with a list of nodes. Nodes register before the level is raised, beside releases without that list.
 pub(super) const NODE_LIST_LEVEL: i16 = 4;
-/// The first level at which the image has its position. A replay of an old log has to give the same image as then.
+/// The first level at which the image records its position in the log. Below it, the position is not set, so that
+/// replaying an old log gives the same image as it did originally.
 pub(super) const POSITION_LEVEL: i16 = 6;
 /// The level from which on queues keep their failed records, and the groups that our tools create have defaults of
 /// their own. Older releases would leave the former out of their snapshots, and ignore the latter.
@@ -104,7 +105,7 @@ impl Image {
         self.features.get(SHARE).copied().unwrap_or(0)
     }
 
-    /// Whether all brokers keep the cluster's uptime.
+    /// Whether the feature level guarantees that all brokers store the cluster's uptime.
     pub fn has_uptime(&self) -> bool {
         self.has_formats(UPTIME_LEVEL)
     }

@@ -3,14 +3,17 @@
 use super::image::{Image, ResourceType};
 use super::limits::MAP_ENTRY_BYTES;
 
-/// A user, a quota and the settings of a resource each have a small sorted map, whose node is mostly empty.
+/// Estimated memory of one user. Like a quota and the settings of a resource, a user has a small B-tree map whose only
+/// node is mostly empty.
 const USER_BYTES: usize = 1280;
 const QUOTA_BYTES: usize = 320;
 const SETTINGS_BYTES: usize = 896;
-/// A topic and a partition, whether or not the node has a replica.
+/// Estimated memory of one topic in the image, whether or not this node has a replica. Each partition adds
+/// `PARTITION_BYTES`.
 const TOPIC_BYTES: usize = 512;
 const PARTITION_BYTES: usize = 288;
-/// The indexes of a schema, beyond what it counts against `registry.max.bytes`.
+/// Estimated memory of the index entries of one schema, in addition to the bytes that count against
+/// `registry.max.bytes`.
 const SCHEMA_BYTES: usize = 768;
 
 /// The estimated memory of the parts of an image that clients can enlarge, in bytes.

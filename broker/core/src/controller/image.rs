@@ -38,7 +38,7 @@ use crate::config::describe::BrokerSettings;
 use crate::config::topic::TopicConfig;
 use crate::rejection::Rejection;
 
-/// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
+/// A placeholder node id that selects the cluster-wide settings, without the overrides of any single broker.
 pub(super) const NO_NODE: i32 = -1;
 
 /// The entry of the controller's log that made an image. Of two committed images, the newer one has the greater
@@ -51,10 +51,8 @@ pub struct ImagePosition {
     pub index: i64,
 }
 
-/// The image: the state of the controller, as of one entry.
-///
-/// Each entry makes a new image. Whatever clients can pile up is in persistent maps, so that it costs only its own
-/// size.
+/// The image: the state of the controller as of one log entry. Each entry creates a new image. State that clients can
+/// grow is kept in persistent maps, so that a new image costs only the size of its changes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Image {
     /// Cluster id.
@@ -65,8 +63,9 @@ pub struct Image {
     pub features: BTreeMap<String, i16>,
     /// Increases with each change of a feature level.
     pub features_epoch: i64,
-    /// Tells a coordinator whether something that the image lacks was deleted, or is yet to come. It stays 0 below the
-    /// feature level of queues, because the snapshots of older releases do not have it.
+    /// The position in the controller's log at which this image was created. A coordinator uses it to tell whether an
+    /// item that the image lacks was deleted or has not been created yet. It stays 0 below the feature level of queues,
+    /// because the snapshots of older releases do not have it.
     pub position: ImagePosition,
     pub(super) next_producer_id: i64,
     pub(super) next_replica: u32,
@@ -100,7 +99,7 @@ pub struct Image {
 }
 
 impl Image {
-    /// The counter from which replicas get their numbers. It never falls.
+    /// Returns the counter from which new replicas get their numbers. It never decreases.
     pub fn replica_counter(&self) -> u32 {
         self.next_replica
     }

@@ -11,8 +11,8 @@ use crate::rejection::Rejection;
 
 /// The memory that an ACL takes on each node. Users, quotas and settings take less.
 pub(super) const ITEM_BYTES: usize = 1280;
-/// One in this many items of each limit is allowed without free memory, because a new quota or ACL may be what ends the
-/// shortage.
+/// One in this many items of a limit (1%) is allowed even without free memory, because a new quota or ACL may be what
+/// ends the shortage.
 const ALWAYS_ALLOWED_PART: usize = 100;
 
 /// Counts the items of one kind against their limit. A cluster may exceed the limit if an earlier release had none.

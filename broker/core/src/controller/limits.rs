@@ -7,5 +7,5 @@ pub const PRODUCER_ID_BLOCK: i64 = 1000;
 /// protocol.
 pub(super) const MESSAGE_BYTES: usize = 1024;
 
-/// An entry of a persistent map, without the text of its key and its value.
+/// Estimated memory of one entry of a persistent map, without the text of its key and its value.
 pub(super) const MAP_ENTRY_BYTES: usize = 128;

@@ -5,8 +5,9 @@ use uuid::Uuid;
 use super::change::Change;
 use super::image::{Image, Partition};
 
-/// Records which replicas have joined and left. A replica that does not vote has left only if all assigned replicas
-/// vote, because an earlier report says nothing about the replicas that they replace.
+/// Returns the changes that record which replicas have joined and left a partition's Raft group, given the `voters`
+/// that its leader reports. A leaving replica that is not a voter counts as gone only once all assigned replicas are
+/// voters, because an earlier report says nothing about the replicas that they replace.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, voters: &[u64]) -> Vec<Change> {
     let Some(before) = image.partition(topic_id, index) else { return Vec::new() };
     let mut partition = before.clone();

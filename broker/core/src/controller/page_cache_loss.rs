@@ -16,7 +16,8 @@ use super::placement::new_replica;
 /// Number of terms that a sole voter may have led in without anyone noticing: one for each of its restarts.
 const SOLE_VOTER_TERMS: u64 = 1000;
 
-/// Withdraws a replica.
+/// Returns the changes that record the log end of a replica that has stopped voting after it lost its page cache. If
+/// the partition has no majority left and all log ends are known, it restarts from the longest log.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, end: LogEnd) -> Vec<Change> {
     let node_id = ReplicaId::from_raft_id(end.raft_id).node_id;
     let Some(before) = image.partition(topic_id, index) else { return Vec::new() };

@@ -48,7 +48,8 @@ pub struct Partition {
     pub recovered_in_term: u64,
 }
 
-/// The end of the log of a withdrawn replica. Acknowledged records may be missing there or on others.
+/// The end of the log of a replica that has stopped voting after it lost its page cache. Acknowledged records may be
+/// missing from this replica or from others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogEnd {
     /// Raft id of the replica.

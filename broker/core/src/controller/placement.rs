@@ -22,8 +22,8 @@ use crate::rejection::Rejection;
 /// Limit of new partitions per request.
 pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
-/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have
-/// it.
+/// The nodes that get new replicas only if there are too few others. This is derived from heartbeats, so it is not part
+/// of the image.
 #[derive(Default)]
 pub struct AvoidedNodes {
     /// Nodes that have announced their stop, or send no heartbeats. They are fenced only after several seconds.
@@ -58,12 +58,14 @@ impl FreeMemory {
     }
 }
 
-/// Chooses brokers for one partition after another, and counts what they get.
+/// Chooses brokers for one partition after another, and counts the replicas that each broker gets.
 ///
 /// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas
-/// of a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few
-/// others, and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or
-/// memory, and before that a drained one. A broker that is being removed gets none.
+/// of a partition into different racks, if there are enough.
+///
+/// If there are too few healthy brokers, it falls back to drained brokers, then to brokers with a full disk or memory,
+/// then to absent brokers, and last to fenced brokers. A fenced broker is never the preferred leader, and a broker that
+/// is being removed gets no replicas.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -79,7 +81,7 @@ struct BrokerLoad<'a> {
     is_absent: bool,
     is_full: bool,
     is_drained: bool,
-    /// How many replicas fit into its memory.
+    /// How many replicas fit into the broker's memory.
     max_replicas: usize,
     of_topic: ReplicaCounts,
     of_all: ReplicaCounts,
@@ -127,7 +129,8 @@ impl<'a> Placement<'a> {
         self
     }
 
-    /// Lowers the limit of replicas to what fits into the fullest broker, if all brokers get the same number.
+    /// Lowers the limit of new replicas to what fits into the memory of the fullest broker, assuming that all brokers
+    /// get the same number.
     pub(super) fn within_memory(mut self, memory: &FreeMemory) -> Self {
         let broker_count = self.brokers.len();
         for broker in &mut self.brokers {
@@ -263,7 +266,8 @@ impl<'a> Placement<'a> {
         least.map(|broker| broker.node_id)
     }
 
-    /// Counts a partition on these brokers. The first `existing` of them had it before.
+    /// Adds a partition's new replicas to the counts of their brokers. The first `existing` entries of `nodes` already
+    /// had a replica, and are skipped.
     fn count_new(&mut self, nodes: &[i32], existing: usize) {
         let added = nodes.iter().copied().enumerate().skip(existing);
         self.count(added.clone(), |broker| &mut broker.of_topic);
@@ -307,7 +311,7 @@ pub(super) fn new_replica(node_id: i32, next_replica: &mut u32) -> ReplicaId {
     ReplicaId::new(node_id, *next_replica)
 }
 
-/// Checks an assignment by a client.
+/// Checks a replica assignment that a client has specified.
 pub(super) fn check_nodes(image: &Image, nodes: &[i32]) -> Result<(), Rejection> {
     if nodes.is_empty() {
         return invalid("The manual partition assignment includes an empty replica list.".to_owned());

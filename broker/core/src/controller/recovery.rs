@@ -17,8 +17,8 @@ use super::limits::PRODUCER_ID_BLOCK;
 use super::placement::initial_partition;
 use crate::rejection::Rejection;
 
-/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the
-/// chosen one knowing.
+/// Number of replica numbers and producer id blocks that a recovery skips, because the lost nodes may have allocated
+/// them without the surviving node knowing.
 const SKIPPED_IDS: u32 = 1_000_000;
 /// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and
 /// clients ignore a leader whose epoch is below one that they have seen.
@@ -94,7 +94,7 @@ fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Par
 }
 
 impl Image {
-    /// Returns the id under which a node continues alone with the controller's log.
+    /// Returns the replica id with which a node becomes the only voter of the controller's Raft group in a recovery.
     pub fn recovery_replica(&self, node_id: i32) -> ReplicaId {
         ReplicaId::new(node_id, self.next_replica.saturating_add(SKIPPED_IDS))
     }

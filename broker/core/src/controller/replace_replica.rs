@@ -5,7 +5,8 @@ use uuid::Uuid;
 use super::change::{Change, Kind};
 use super::image::{Image, ReplicaId};
 
-/// Replaces a damaged replica. Only one node at a time: until the new replica has joined, a voter is missing.
+/// Returns the changes that replace a damaged replica with a new one on the same node. A partition replaces replicas on
+/// only one node at a time, because it lacks a voter until the new replica has joined.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Vec<Change> {
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;
     let Some(partition) = image.partition(topic_id, index) else { return Vec::new() };

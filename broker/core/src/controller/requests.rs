@@ -276,8 +276,8 @@ declare_commands! {
     38 => UpdateLogin(update: LoginUpdate) -> Result<(), Rejection>,
 }
 
-/// Returns a command that changes nothing, and that every release knows. Like all others, it is answered only by a
-/// leader that a majority confirms, so its reply tells how far the sender's image has to come.
+/// Returns a no-op command that every release understands. Like every command, it is answered only after a majority has
+/// confirmed the leader, so the reply shows which position the sender's image must reach to be up to date.
 pub fn no_change() -> CreatePartitions {
     CreatePartitions(CreatePartitionsRequest::default())
 }
@@ -288,8 +288,8 @@ impl Request {
         no_change().into_any()
     }
 
-    /// Whether the controller decides this request below [`super::features::BASE_LEVEL`]. Any other could store
-    /// something that the releases of the other nodes would skip.
+    /// Whether the controller accepts this request below [`super::features::BASE_LEVEL`]. Other requests could store
+    /// changes that nodes on older releases would skip.
     pub fn works_below_base_level(&self) -> bool {
         matches!(
             self,

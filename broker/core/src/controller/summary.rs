@@ -17,9 +17,9 @@ use crate::config::table;
 
 /// One change in words, without secrets.
 pub struct Summary {
-    /// As in `topic:orders`.
+    /// The resource that changes, such as `topic:orders`.
     pub resource: String,
-    /// As in `set retention.ms=1000`.
+    /// The change in words, such as `set retention.ms=1000`.
     pub detail: String,
 }
 

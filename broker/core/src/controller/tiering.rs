@@ -22,7 +22,7 @@ impl Image {
     }
 }
 
-/// Checks the settings that a topic gets in place of those that it has `now`.
+/// Checks the tiering rules for a change of a topic's settings from `now` to `after`.
 pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(ErrorCode::InvalidConfig, message));
     let was_tiered = REMOTE_STORAGE_ENABLE.get(now);
@@ -76,7 +76,8 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
     Ok(())
 }
 
-/// Checks the settings that one node, or with an empty name all nodes, get in place of those that they have `now`.
+/// Checks the tiering rules for a change of broker settings from `now` to `after`. `resource` is a node id, or empty
+/// for all nodes.
 pub(super) fn check_nodes(
     image: &Image,
     resource: &str,

@@ -23,7 +23,8 @@ impl Image {
         }
     }
 
-    /// Adds the limits of the disk to the settings of a topic, so that a produce need not search for them.
+    /// Adds the disk limits of a topic's prefixes to its settings, so that the produce path need not look them up. Also
+    /// lowers the segment size to fit those limits.
     pub(super) fn add_disk_limits(&self, topic: &str, config: &mut TopicConfig) {
         config.disk_limits = self.limits.of_topic(topic).filter_map(PrefixLimits::disk).collect();
         let Some(lowest_bytes) = config.disk_limits.iter().map(|limit| limit.bytes).min() else { return };

@@ -15,7 +15,7 @@ pub(super) struct TopicSummary {
     counts: BTreeMap<i32, ReplicaCounts>,
     /// For each topic with '.' or '_' in its name: the name as metrics spell it, and the real name.
     metric_names: RedBlackTreeSetSync<(String, String)>,
-    /// For each topic that has any: the number of its partitions with replicas to add or remove.
+    /// The number of partitions with replicas to add or remove, for each topic that has such partitions.
     changing: RedBlackTreeMapSync<String, usize>,
 }
 

@@ -21,8 +21,9 @@ const REMEMBERED_CHANGES: usize = 1024;
 #[derive(Clone)]
 pub(super) struct TrackedMap<K: Ord, V> {
     entries: RedBlackTreeMapSync<K, V>,
-    /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element
-    /// shows where a later copy went on. The list starts again once reading all entries costs no more than reading it.
+    /// The keys of the most recent changes, the newest first. Clones share the list, so the address of a clone's first
+    /// element marks where later changes begin. The list is cleared once comparing all entries costs no more than
+    /// reading it.
     changes: ListSync<K>,
 }
 
@@ -39,7 +40,7 @@ impl<K: Ord + Clone, V: Clone + PartialEq> TrackedMap<K, V> {
         self.entries.iter()
     }
 
-    /// Returns the keys from this one on.
+    /// Returns the keys from `first` on, in order.
     pub(super) fn keys_from(&self, first: K) -> impl Iterator<Item = &K> {
         self.entries.range(first..).map(|(key, _)| key)
     }
@@ -61,8 +62,8 @@ impl<K: Ord + Clone, V: Clone + PartialEq> TrackedMap<K, V> {
         }
     }
 
-    /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of
-    /// this one.
+    /// Returns the keys whose values differ from those in `before`, sorted. It compares all entries unless `before` is
+    /// a recent clone of this map.
     pub(super) fn changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a K> {
         let touched = match self.touched_since(before) {
             Some(keys) => keys,

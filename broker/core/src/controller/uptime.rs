@@ -8,10 +8,11 @@ use prost::Message;
 
 /// How long the cluster has run with a bucket. It is 0 below `highwater.version` 17.
 ///
-/// Invariant: from any moment on, [`Self::ms`] passes that moment's [`Self::stamp`] by at most the true time since.
+/// Invariant: a later value of [`Self::ms`] exceeds an earlier [`Self::stamp`] by at most the real time that has passed
+/// between them. A wait that is measured in uptime therefore never ends early.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Uptime {
-    /// The sum of all finished steps.
+    /// The uptime in milliseconds: the sum of all finished measurement steps.
     #[prost(uint64, tag = "1")]
     pub ms: u64,
     /// The maximum that the current step may add to `ms`.
@@ -19,7 +20,7 @@ pub struct Uptime {
     pub step_limit_ms: u64,
 }
 
-/// Ends the running step, and begins the next.
+/// A request that adds the time of the current measurement step to the cluster's uptime, and begins the next step.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct UptimeStep {
     /// The uptime that the leader saw when it began to measure. The step is rejected if that has changed.
@@ -34,8 +35,8 @@ pub struct UptimeStep {
 }
 
 impl Uptime {
-    /// Returns the uptime to store for a wait that begins now. It is the latest end of the running step, because that
-    /// step began before the wait. An old image gives a stamp that is too early.
+    /// Returns the uptime to store as the start of a wait that begins now. It is the latest possible end of the current
+    /// measurement step, because that step began before the wait. An outdated image gives a value that is too early.
     pub fn stamp(self) -> u64 {
         self.ms.saturating_add(self.step_limit_ms)
     }

@@ -20,13 +20,13 @@ use super::security::acl_edits;
 use super::supported::FORMATS;
 use crate::config::Settings;
 
-/// An item of a request, with its change and its result.
+/// Estimated working memory for one item of a request, including its change and its result.
 const RESULT_BYTES: usize = 768;
-/// A change without a result of its own, such as a setting or a partition.
+/// Estimated working memory for a change that has no result of its own, such as a setting or a partition.
 const CHANGE_BYTES: usize = 384;
-/// The settings that the result for a new topic lists.
+/// Estimated working memory for the list of settings in the result for a new topic.
 const LISTED_SETTINGS_BYTES: usize = 8 << 10;
-/// How often the names and values of a request are in memory at the same time.
+/// Number of copies of a request's names and values that are in memory at the same time.
 const TEXT_COPIES: usize = 6;
 /// A node that supports this level of `highwater.version` deletes ACLs in parts.
 const PARTIAL_DELETION_LEVEL: i16 = 17;
@@ -153,7 +153,8 @@ fn reassignment_bytes(request: &AlterPartitionReassignmentsRequest) -> usize {
     bytes
 }
 
-/// The ACLs that the filters find do not count, because the controller deletes only as many at a time as fit.
+/// Returns the working memory for a DeleteAcls request. The matching ACLs are not counted, because the controller
+/// deletes only as many at a time as fit, unless a node runs an older release.
 fn acl_deletion_bytes(image: &Image, request: &DeleteAclsRequest) -> usize {
     let mut bytes = 0;
     for filter in &request.filters {

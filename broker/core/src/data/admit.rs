@@ -34,7 +34,8 @@ pub(super) struct ProducedBatch {
 }
 
 impl DataMachine {
-    /// Appends a batch. The first ones of a transaction wait until its coordinator has verified it.
+    /// Appends a produced batch. The first batches of a transaction wait until the transaction coordinator has verified
+    /// the transaction.
     pub(super) fn produce(
         &mut self,
         at: &LeaderContext<'_>,
@@ -59,7 +60,8 @@ impl DataMachine {
         }
     }
 
-    /// Whether a batch may begin a transaction here. It does not if it is already in the log, or its epoch is over.
+    /// Whether a batch may begin a transaction in this partition, so that the coordinator has to verify it first. This
+    /// is false for a duplicate batch, and for a batch with a fenced producer epoch.
     fn needs_verification(&self, header: &BatchHeader, producer: ProducerIdAndEpoch) -> bool {
         if planted!(VerificationSkipped) {
             return false;
@@ -185,7 +187,7 @@ impl DataMachine {
         out.replies.push((token, acknowledged(Wait::NewEntry), reply));
     }
 
-    /// Compares a batch with the earlier ones of its producer.
+    /// Checks a batch's epoch and sequence numbers against the earlier batches of its producer.
     fn check_sequence(&self, header: &BatchHeader, transaction: Option<&BatchTransaction>) -> SequenceCheck {
         if !header.is_idempotent() {
             return SequenceCheck::Next;

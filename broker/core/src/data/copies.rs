@@ -5,18 +5,19 @@ use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
 use highwater_protocol::records::builder::BatchBuilder;
 
-/// Batches without a gap between them, as a log needs them.
+/// Collects batches that are copied from another log, and fills the offset gaps between them, because a local log needs
+/// consecutive offsets.
 pub struct Copies {
     /// The batches that are ready to be appended.
     pub ready: Vec<BytesMut>,
-    /// The offset after the ready ones.
+    /// The offset after the last batch in `ready`.
     next: Offset,
     /// The batch that begins at `next`. It is held back, because it may still be extended over a gap.
     held: Option<BytesMut>,
 }
 
 impl Copies {
-    /// Begins at the end of the local log.
+    /// Returns an empty collection that begins at `next`, the end of the local log.
     pub fn starting_at(next: Offset) -> Self {
         Self { ready: Vec::new(), next, held: None }
     }
@@ -27,8 +28,8 @@ impl Copies {
         self.held = Some(batch);
     }
 
-    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after
-    /// compaction.
+    /// Extends `ready` to cover all offsets below `end`. Filler batches take the offsets without records, so consumers
+    /// see a gap, as after compaction.
     pub(super) fn fill_to(&mut self, end: Offset) {
         if let Some(batch) = self.held.take() {
             self.append(batch);
@@ -38,8 +39,9 @@ impl Copies {
         }
     }
 
-    /// Makes all offsets below `end` ready at the end of a log. Consumers reach the end only through a batch that they
-    /// receive, so the last batch is extended over the remaining offsets. An empty batch is added only if that fails.
+    /// Extends `ready` to cover all offsets below `end`, where the log ends. A consumer reaches the log end only
+    /// through a batch that it receives, so the last batch is extended over the remaining offsets. An empty batch is
+    /// added only if that fails.
     pub fn end_at(&mut self, end: Offset) {
         match (&mut self.held, i32::try_from(end.0 - self.next.0)) {
             (Some(batch), Ok(offsets)) if offsets_of(batch) < offsets => stamp_last_offset_delta(batch, offsets - 1),

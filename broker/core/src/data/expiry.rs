@@ -62,7 +62,8 @@ impl DataMachine {
         self.next_expiry = self.next_expiry.map(|next| next.min(now.after_ms(CROWDED_CHECK_MS)));
     }
 
-    /// Returns the time for the next time mark, if one is due.
+    /// Returns the milliseconds since the last time mark if the next mark is due, and restarts that measurement. Time
+    /// marks are log entries that record elapsed time for producer expiry.
     fn take_elapsed_ms(&mut self, at: &LeaderContext<'_>) -> Option<u64> {
         let elapsed_ms = at.now.0.saturating_sub(self.marked_at?.0);
         if elapsed_ms < CROWDED_CHECK_MS {

@@ -74,7 +74,8 @@ impl DataMachine {
     }
 }
 
-/// Whether a control batch is a marker that ends no transaction.
+/// Whether a control batch is a transaction marker that ends no local transaction, such as a marker that a mirror has
+/// copied.
 fn ends_nothing(batch: &[u8]) -> bool {
     TransactionMarker::read(batch).is_some_and(|marker| marker.ended.is_none())
 }

@@ -1,12 +1,12 @@
 //! The limits on the idempotent producers that a partition remembers.
 
-/// Most producers of a partition. Each costs memory until it has been idle for long, and a client may send any producer
-/// id.
+/// Maximum number of producers that a partition tracks. Each uses memory until it has been idle for a long time, and a
+/// client may send any producer id.
 pub(super) const MAX_PRODUCERS: usize = 250_000;
 /// From this number of producers on, a partition is *crowded*: it removes them after a shorter idle time.
 pub(super) const CROWDED_PRODUCERS: usize = 10_000;
 
-/// The memory of a producer with a full window, on the leader.
+/// Estimated memory that the leader needs for one producer whose window of recent batches is full.
 pub(super) const PRODUCER_BYTES: usize = 360;
 
 /// How often the leader checks for idle producers.
@@ -18,5 +18,5 @@ pub(super) const CROWDED_CHECK_MS: u64 = 10_000;
 pub(super) const CROWDED_EXPIRATION_MS: u64 = 360_000;
 /// Most producers that one command removes, so that it stays far below the size limit of an entry.
 pub(super) const MAX_EXPIRED_PER_COMMAND: usize = 10_000;
-/// How long a partition is reported after it has rejected a new producer.
+/// How long a partition is reported as being at its producer limit after it has rejected a new producer.
 pub(super) const PRODUCER_LIMIT_WARNING_MS: u64 = 60_000;

@@ -80,7 +80,7 @@ pub enum Acks {
 pub struct BatchTransaction {
     /// The transactional id.
     pub transactional_id: Arc<str>,
-    /// Whether this leader adds the partition to the transaction. Older clients have done so before.
+    /// Whether this leader adds the partition to the transaction. Older clients add it themselves before they produce.
     pub adds: bool,
     /// How long the producer waits for an answer.
     pub timeout_ms: u64,
@@ -115,9 +115,10 @@ pub enum Request {
         /// The entry with which the transaction began, or an error.
         answer: Result<DecisionNumber, ErrorCode>,
     },
-    /// End a transaction here.
+    /// Write the marker that commits or aborts a transaction in this partition.
     WriteMarker(WriteMarker),
-    /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
+    /// Abort a hanging transaction, which no coordinator knows. The reply is [`Reply::Noted`] if the transaction has
+    /// changed or ended since it was found.
     AbortHanging(OpenTransaction),
     /// Reject a batch for which a node lacks disk space or memory, and expect its producer to send it again.
     RejectBatch(Shortage),
@@ -139,9 +140,9 @@ pub enum Request {
     UpdateConfig,
     /// Use a group's queue of this partition.
     Queue(QueueRequest),
-    /// A request of a job of the bucket that began in this term.
+    /// A request from a job that uploads to the bucket or restores from it, with the term in which the job began.
     Tiering(LeaderEpoch, TieringRequest),
-    /// A request of a mirror's job that began in this term.
+    /// A request from a mirror's job, with the term in which the job began.
     Mirror(LeaderEpoch, MirrorRequest),
 }
 
@@ -176,7 +177,7 @@ declare_replies! {
         ConfigUpdated,
         /// The coordinator's answer, or a job's request, was noted.
         Noted,
-        /// The transaction has ended here.
+        /// The transaction's marker is written to this partition.
         MarkerWritten,
         /// The answer of a queue.
         Queue(QueueReply),
@@ -206,9 +207,10 @@ pub struct DataMachine {
     next_expiry: Option<Monotonic>,
     /// When this leader wrote its last time mark, or was elected.
     marked_at: Option<Monotonic>,
-    /// When this leader last rejected a new producer because of their number.
+    /// When this leader last rejected a new producer because the partition had reached its producer limit.
     producer_rejected_at: Option<Monotonic>,
-    /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
+    /// When this leader last rejected a batch with a retriable error. An election also sets it, because the previous
+    /// leader may have rejected batches.
     rejected_at: Option<Monotonic>,
     /// Until this time the leader rejects records, because they would miss the last backup of a topic that is being
     /// deleted.

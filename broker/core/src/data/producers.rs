@@ -16,7 +16,7 @@ use super::command::{SavedBatch, SavedProducer};
 use super::limits::{CROWDED_EXPIRATION_MS, CROWDED_PRODUCERS, PRODUCER_BYTES};
 use crate::txn::partition::Transactions;
 
-/// Number of batches by which a retry is recognized.
+/// Number of recent batches that are remembered for each producer, in order to detect retries.
 const WINDOW: usize = 5;
 /// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it
 /// is ahead.
@@ -55,10 +55,10 @@ pub(super) struct AcceptedBatch {
 struct ProducerState {
     epoch: i16,
     batches: VecDeque<AcceptedBatch>,
-    /// Number of consecutive records of this epoch that were accepted before those batches.
+    /// Number of consecutive records of this epoch that were accepted before the oldest batch that is still remembered.
     records_before_window: i32,
-    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not
-    /// saved.
+    /// The timestamp of the producer's last batch or marker. A new leader replaces a missing or future timestamp with
+    /// its own time. Snapshots do not store this field.
     written_at: Option<Timestamp>,
 }
 
@@ -90,9 +90,10 @@ impl AcceptedBatch {
 }
 
 impl ProducerState {
-    /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence
-    /// numbers of a failed batch for new records. Those are at least as new as the whole window; records from before it
-    /// are not.
+    /// Whether a batch is a retry whose records were all accepted before the producer's window of remembered batches.
+    ///
+    /// Java clients before 2.5 reuse the sequence numbers of a failed batch for new records. Timestamps distinguish the
+    /// two cases: new records are at least as new as the whole window, and retried records are not.
     fn is_before_window(&self, header: &BatchHeader) -> bool {
         let Some(first) = self.batches.front() else { return false };
         // A busy producer makes several batches in a millisecond, so the first one of the window may have the same
@@ -122,10 +123,9 @@ fn sequence_distance(from: i32, to: i32) -> i32 {
     to.wrapping_sub(from) & i32::MAX
 }
 
-/// How a batch relates to its producer's window.
-///
-/// `Resumed`: the producer is unknown, but has sent batches before. `BeforeWindow`: the batch was accepted so long ago
-/// that its offset is no longer known.
+/// The result of checking a batch's sequence numbers against its producer's recent batches. `Resumed` means that the
+/// producer is unknown, but has sent batches before. `BeforeWindow` means that the batch was accepted so long ago that
+/// its offset is no longer known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SequenceCheck {
     Next,
@@ -221,7 +221,7 @@ impl Producers {
         self.last_active.get(&producer).is_some_and(|active| *active > moment)
     }
 
-    /// Starts the idle times of a new leader.
+    /// Restarts the idle time of every producer when this replica becomes the leader.
     pub(super) fn note_election(&mut self, now: Monotonic, wall: Timestamp) {
         self.last_active = self.known.keys().map(|id| (*id, now)).collect();
         for state in self.known.values_mut() {

@@ -10,7 +10,8 @@ use prost::Message;
 
 use super::limits::CROWDED_EXPIRATION_MS;
 
-/// The time marks of a log, oldest first. Only the first may be older than the time for which clients retry.
+/// The log entries that record elapsed time for producer expiry, oldest first. Only the first may be older than the
+/// period during which clients retry a batch.
 #[derive(Default)]
 pub(super) struct TimeMarks(pub(super) Vec<TimeMark>);
 
@@ -19,7 +20,7 @@ pub(super) struct TimeMarks(pub(super) Vec<TimeMark>);
 pub(super) struct TimeMark {
     #[prost(uint64, tag = "1")]
     index: u64,
-    /// The sum of the times that later commands have reported.
+    /// The minimum age of this mark: the sum of the elapsed times that later marks have recorded.
     #[prost(uint64, tag = "2")]
     age_ms: u64,
 }
@@ -42,7 +43,7 @@ impl TimeMarks {
         self.0.drain(..old.saturating_sub(1));
     }
 
-    /// Returns the index below which no client retries a batch any more.
+    /// Returns the log index below which all batches are so old that no client still retries them.
     pub(super) fn old_below(&self) -> Index {
         match self.0.first() {
             Some(mark) if mark.is_old() => Index(mark.index),

@@ -12,7 +12,7 @@ use crate::rejection::Rejection;
 use crate::txn::verification::Waiting;
 
 impl DataMachine {
-    /// Handles the coordinator's answer.
+    /// Handles the transaction coordinator's answer to a request to verify a transaction.
     pub(super) fn verified(
         &mut self,
         at: &LeaderContext<'_>,
@@ -57,7 +57,7 @@ impl DataMachine {
         }
     }
 
-    /// Ends a transaction.
+    /// Writes the marker that commits or aborts a transaction in this partition.
     pub(super) fn write_marker(
         &mut self,
         at: &LeaderContext<'_>,

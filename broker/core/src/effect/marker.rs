@@ -26,9 +26,9 @@ pub struct WriteMarker {
     pub ends: ProducerIdAndEpoch,
     /// The producer's epoch from now on.
     pub epoch: i16,
-    /// The result.
+    /// Whether the transaction is committed or aborted.
     pub result: Marker,
-    /// The coordinator's decision.
+    /// The number that identifies the coordinator's decision to end the transaction.
     pub decision: DecisionNumber,
     /// The coordinator's term, for consumers.
     pub coordinator_epoch: i32,

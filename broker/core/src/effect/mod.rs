@@ -23,8 +23,8 @@ pub enum Effect {
     Verify(Verify),
     /// Ends a transaction in its partitions.
     WriteMarkers(WriteMarkers),
-    /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is
-    /// fenced.
+    /// Logs that the coordinator has aborted the transaction of a transactional id, and why. The producer learns only
+    /// that it is fenced.
     LogAbort(Arc<str>, &'static str),
     /// Asks a group's coordinator to load or save a queue of this partition.
     StoreQueue(StoreRequest),
@@ -35,7 +35,7 @@ pub enum Effect {
     DeadLettersWait(Vec<QueueId>),
     /// Asks the node to write the dead letters of a queue. The origin is that of the queue's group.
     WriteDeadLetters(Arc<QueueId>, Origin),
-    /// Logs that a queue hands out no new records, because it has as many delayed ones as it may.
+    /// Logs that a queue hands out no new records, because it has reached its limit of delayed records.
     LogFullQueue(Arc<QueueId>),
     /// Counts records that have left a queue without being done, and without a dead letter.
     CountDropped(Arc<QueueId>, DropReason, u64),

@@ -8,10 +8,10 @@ use std::str::FromStr;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// Most names in a path.
+/// Maximum number of field names in a JSON path.
 const PATH_NAMES: usize = 64;
-/// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come
-/// first.
+/// Each comparison operator, with the orderings that satisfy it. `None` stands for comparing values of different types.
+/// Longer operators come first.
 const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
     ("==", &[Some(Ordering::Equal)]),
     ("!=", &[Some(Ordering::Less), Some(Ordering::Greater), None]),
@@ -104,8 +104,8 @@ fn find<'a>(json: &'a str, path: &str) -> Option<&'a str> {
     })
 }
 
-/// Finds the items of an array or an object with which a path begins, by the lengths of their names. It keeps no
-/// others, because a list of all would be many times as large as the JSON.
+/// A JSON visitor that finds the items of an array or object whose names begin a path, and returns them by the lengths
+/// of their names. It keeps no other items, because a list of all items would be many times larger than the JSON.
 struct FirstStep<'a>(&'a str);
 
 impl<'de> Visitor<'de> for FirstStep<'_> {

@@ -50,7 +50,8 @@ impl Filter {
         self.conditions.is_empty()
     }
 
-    /// Whether one of these encoded records may match. This is much faster than decoding them.
+    /// Whether any of these encoded records may match the filter. False positives are possible, but this check is much
+    /// faster than decoding the records.
     pub fn may_match(&self, records: &[u8]) -> bool {
         self.needles.iter().all(|needle| needle.find(records).is_some())
     }

@@ -24,11 +24,13 @@ use crate::machine::LeaderContext;
 use crate::memory::MemoryPressure;
 use crate::record::Change;
 
-/// The largest size of an offset's record or a count's record, without the group id.
+/// The largest size in bytes of a record that stores a committed offset or a topic's partition count, excluding the
+/// group id.
 const RECORD_BYTES: usize = 512;
 
 impl GroupMachine {
-    /// Adds the partition counts of the topics that the replies of a decision assign to members of a group.
+    /// Stores the partition count of each topic that the replies in `out` assign to members of a group, so that
+    /// partitions added later can be detected.
     pub(super) fn count_assigned_topics(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) {
         let image = &at.cluster.image;
         let has_other_members = matches!(self.groups.get(id), Some(Group::Classic(group)) if !group.has_consumers());
@@ -45,8 +47,8 @@ impl GroupMachine {
         }
     }
 
-    /// Adds the partition counts that come with the offsets of a restored or mirrored group, unless the group has its
-    /// own. The topics need not exist yet.
+    /// Stores the topic partition counts that come with the offsets of a restored or mirrored group, unless the group
+    /// already has its own. The topics need not exist yet.
     pub(super) fn restore_counts(&self, saved: &SavedGroup, image: &Image, out: &mut Decision) {
         if !image.has_partition_counts() {
             return;
@@ -64,7 +66,8 @@ impl GroupMachine {
         }
     }
 
-    /// Finds the groups that lack the count of a topic that they use, or whose topics have grown.
+    /// Marks the groups whose stored partition counts need an update, because a topic that they use has no stored count
+    /// or has gained partitions.
     pub(super) fn find_outdated_counts(&mut self, image: &Image) {
         if !image.has_partition_counts() {
             return;
@@ -77,7 +80,8 @@ impl GroupMachine {
         }
     }
 
-    /// Brings the outdated counts up to date, as far as they fit into one entry.
+    /// Updates the stored partition counts of the groups that are marked as outdated, as many as fit into one log
+    /// entry.
     pub(super) fn update_counts(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         while let Some(id) = self.soft.outdated_counts.first() {
             // A stopped group can do without these offsets until a member is assigned the topic again.
@@ -92,8 +96,9 @@ impl GroupMachine {
         }
     }
 
-    /// Whether an OffsetFetch has to be repeated later, because it asks for an added partition whose offset is about to
-    /// be committed. The member would take the missing offset as a reason to begin at the end.
+    /// Whether the client has to retry an OffsetFetch later, because it asks for a newly added partition for which the
+    /// coordinator is about to commit offset 0. Without a committed offset, the member could start at the log end and
+    /// skip records.
     pub(super) fn holds_back(&mut self, request: &OffsetFetchRequestGroup, image: &Image) -> bool {
         let id = &request.group_id;
         let Some(group) = self.groups.get(id).filter(|group| group.member_count() > 0) else { return false };
@@ -117,8 +122,9 @@ impl GroupMachine {
         false
     }
 
-    /// Returns the names of the existing topics that a group has a count for, or whose partitions its members have. If
-    /// consumers have ever joined the group, the topics with committed offsets count too.
+    /// Returns the names of the existing topics for which a group has a stored partition count, or whose partitions are
+    /// assigned to its members. If consumers have ever joined the group, the topics with committed offsets are included
+    /// too.
     fn used_topics<'a>(&self, id: &str, group: &Group, image: &'a Image) -> BTreeSet<&'a str> {
         let mut names: BTreeSet<&str> = assigned_partitions(group, image).into_keys().map(|(name, _)| name).collect();
         for name in self.partition_counts.topics(id) {
@@ -136,7 +142,8 @@ impl GroupMachine {
         self.partition_counts.get(id, topic).is_none_or(|count| count < partition_count(topic))
     }
 
-    /// Stores the counts of these topics, with offset 0 for added partitions. Returns whether all fit into the entry.
+    /// Stores a group's current partition counts for the topics in `names`, and commits offset 0 for partitions that
+    /// were added since the last count. Returns whether all records fit into the log entry.
     fn raise_counts(&self, id: &str, names: &BTreeSet<&str>, at: &LeaderContext<'_>, out: &mut Decision) -> bool {
         // At least one offset and its count have to fit.
         let max_changes = (at.config.max_message_bytes / (id.len() + RECORD_BYTES)).clamp(2, MAX_CHANGES_PER_BATCH);
@@ -161,7 +168,8 @@ impl GroupMachine {
         true
     }
 
-    /// Returns the record that commits offset 0, unless the partition has an offset or is about to get one.
+    /// Returns the record that commits offset 0 for a newly added partition, or `None` if the group already has a
+    /// committed offset or a pending transactional offset there.
     fn first_offset(&self, id: &str, topic: &Topic, partition: i32, at: &LeaderContext<'_>) -> Option<Change> {
         let key = offsets::key(id, &topic.name, partition);
         let stored = self.offsets.get(&key).filter(|stored| stored.topic_id.is_nil() || stored.topic_id == topic.id);
@@ -183,7 +191,7 @@ impl GroupMachine {
     }
 }
 
-/// Returns the existing topics of which a reply gives partitions to a consumer.
+/// Returns the existing topics whose partitions a SyncGroup or ConsumerGroupHeartbeat reply assigns to a consumer.
 fn assigned_topics<'a>(reply: &Reply, image: &'a Image) -> Vec<&'a Topic> {
     let mut topics: Vec<&Topic> = Vec::new();
     match reply {
@@ -203,7 +211,8 @@ fn assigned_topics<'a>(reply: &Reply, image: &'a Image) -> Vec<&'a Topic> {
     topics
 }
 
-/// Whether consumers have ever joined a group. Those that assign their own partitions only commit.
+/// Whether consumers have ever joined a group as members. Consumers that assign partitions manually never join; they
+/// only commit offsets.
 fn has_had_consumers(group: &Group) -> bool {
     match group {
         Group::Classic(group) => group.has_consumers(),
@@ -212,7 +221,8 @@ fn has_had_consumers(group: &Group) -> bool {
     }
 }
 
-/// Whether the leader of a classic group has assigned a partition, which need not exist.
+/// Whether the leader of a classic group has assigned this partition to a member. The partition need not exist in this
+/// node's metadata.
 fn is_assigned_by_leader(group: &Group, topic: &str, partition: i32) -> bool {
     let Group::Classic(group) = group else { return false };
     let assignments = group.members().filter_map(|(_, member)| embedded::read_assignment(&member.assignment).ok());

@@ -77,7 +77,8 @@ impl GroupMachine {
         response
     }
 
-    /// Replaces the offsets that a transaction is about to change by an error, after which clients ask again.
+    /// Replaces each offset in an OffsetFetch response that an open transaction is about to change with
+    /// `UNSTABLE_OFFSET_COMMIT`, so that the client retries.
     fn reject_unstable(&self, response: &mut OffsetFetchResponseGroup) {
         if planted!(PendingOffsetsUnseen) {
             return;
@@ -141,7 +142,8 @@ impl GroupMachine {
         ErrorCode::None
     }
 
-    /// Deletes a group without offsets. A consumer group is removed when its tombstones are folded.
+    /// Deletes a group that has no offsets. A classic group is removed from memory at once, and a consumer group only
+    /// when its tombstones are folded.
     pub(super) fn delete_group(&mut self, id: &str, out: &mut Decision) {
         match self.groups.get(id) {
             Some(Group::Consumer(group, _)) => out.changes.extend(group.tombstones()),
@@ -157,7 +159,8 @@ impl GroupMachine {
         out.changes.extend(self.partition_counts.delete_group(id));
     }
 
-    /// Returns a tombstone for an offset, if it exists or is about to.
+    /// Returns a tombstone for a group's offset in a partition, or `None` if there is neither a committed offset nor
+    /// one pending in a transaction.
     fn delete_offset(&self, group: &str, topic: &str, partition: i32) -> Option<Change> {
         let exists = self.offsets.has(group, topic, partition) || self.pending.has(group, topic, partition);
         exists.then(|| Change::offset(&offsets::key(group, topic, partition), None))
@@ -216,7 +219,7 @@ impl GroupMachine {
     }
 }
 
-/// Whether a filter of ListGroups has a name. An empty filter lets all names pass.
+/// Whether a state or type name passes a filter of ListGroups, ignoring case. An empty filter lets all names pass.
 fn passes(filter: &[String], name: &str) -> bool {
     filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(name))
 }

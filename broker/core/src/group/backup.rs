@@ -16,21 +16,22 @@ use crate::machine::LeaderContext;
 use crate::queue::{DelayedRecord, FailedRange, StoredQueue};
 use crate::record::Change;
 
-/// Where a group continues.
+/// A group's offsets, as a backup stores them or a mirror copies them.
 #[derive(Clone, PartialEq, Message)]
 pub struct SavedGroup {
     /// Group id.
     #[prost(string, tag = "1")]
     pub id: String,
-    /// Of a share group: its [`crate::queue::Origin`].
+    /// The [`crate::queue::Origin`] of a share group, or `None` for other groups.
     #[prost(int32, optional, tag = "2")]
     pub share_origin: Option<i32>,
-    /// The committed offsets, or the first unfinished offset of each queue, with -1 for one that has not begun.
+    /// The committed offsets. For a share group, these are the first unfinished offset of each queue, or -1 for a queue
+    /// that has no start offset yet.
     #[prost(message, repeated, tag = "3")]
     pub offsets: Vec<SavedOffset>,
 }
 
-/// Where a group continues in one partition.
+/// A group's offset in one partition, as a backup stores it or a mirror copies it.
 #[derive(Clone, PartialEq, Message)]
 pub struct SavedOffset {
     /// Topic id.
@@ -42,40 +43,42 @@ pub struct SavedOffset {
     /// Partition number.
     #[prost(int32, tag = "3")]
     pub partition: i32,
-    /// The offset.
+    /// The committed offset or, for a share group, the first unfinished offset.
     #[prost(int64, tag = "4")]
     pub offset: i64,
-    /// The leader epoch that was committed with it, or -1.
+    /// The leader epoch that was committed with the offset, or -1.
     #[prost(int32, tag = "5")]
     pub leader_epoch: i32,
-    /// The text that was committed with it.
+    /// The metadata string that was committed with the offset.
     #[prost(string, tag = "6")]
     pub metadata: String,
-    /// In the last backup of a deleted topic: the whole queue, unless that is too large.
+    /// The complete state of a share group's queue. It is set only in the last backup of a deleted topic, and only if
+    /// the state is not too large.
     #[prost(message, optional, boxed, tag = "7")]
     pub queue: Option<Box<SavedQueue>>,
     /// The failed records that a queue keeps, in ascending order.
     #[prost(message, repeated, tag = "8")]
     pub failed: Vec<FailedRange>,
-    /// How many partitions of the topic a consumer group knows about. It starts later ones at offset 0. A group whose
-    /// consumers assign their own partitions has no count.
+    /// The topic's partition count as the consumer group last saw it. The group starts partitions that were added later
+    /// at offset 0. It is `None` for a group whose consumers assign partitions manually.
     #[prost(int32, optional, tag = "9")]
     pub partition_count: Option<i32>,
 }
 
-/// A queue that also knows which records after its first unfinished one are done.
+/// The complete state of a queue in a backup. Unlike a single offset, it also shows which records after the first
+/// unfinished one are done.
 #[derive(Clone, PartialEq, Message)]
 pub struct SavedQueue {
-    /// Its end, and its unfinished records.
+    /// The queue's end offset and its unfinished records.
     #[prost(message, required, tag = "1")]
     pub state: StoredQueue,
-    /// Its delayed records.
+    /// The queue's delayed records.
     #[prost(message, repeated, tag = "2")]
     pub delayed: Vec<DelayedRecord>,
 }
 
 impl SavedQueue {
-    /// Forgets the records from an offset on, because others will get their offsets.
+    /// Removes the queue's state for all offsets from `end` on, because new records will reuse those offsets.
     pub fn end_at(&mut self, end: i64) {
         self.state.end = self.state.end.min(end);
         self.state.unfinished.retain(|range| range.first < end);
@@ -86,26 +89,29 @@ impl SavedQueue {
     }
 }
 
-/// What became of a group that a coordinator was to restore or copy.
+/// The outcome of asking a coordinator to restore a group's offsets from a backup, or to copy them from a mirror's
+/// source.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Restored {
     /// The group's offsets are set.
     Done,
-    /// The coordinator's image lacks the restore, or a topic.
+    /// The caller has to retry later, because the coordinator's metadata image does not show the restore or one of the
+    /// topics yet.
     Later,
-    /// A group of another type has its id.
+    /// The offsets were not set, because a group of another type already uses the group id.
     Taken,
     /// The group's offsets are copied, except those that a client has used in this cluster.
     Moved,
 }
 
 impl SavedOffset {
-    /// Returns the id of its topic.
+    /// Returns the topic id as a `Uuid`.
     pub fn topic_uuid(&self) -> Uuid {
         Uuid::from_slice(&self.topic_id).unwrap_or_default()
     }
 
-    /// Returns the failed records to store for a queue with this end. Later ones are delivered again anyway.
+    /// Returns the ranges of failed records below `end`, which a restored queue keeps. Records from `end` on are
+    /// delivered again anyway.
     pub(super) fn failed_below(&self, end: i64, image: &Image) -> Vec<FailedRange> {
         if !image.has_safe_queues() {
             return Vec::new();
@@ -126,7 +132,7 @@ impl GroupMachine {
         consumers.chain(shares).filter(|group| !group.offsets.is_empty()).collect()
     }
 
-    /// Returns the offsets and the whole queues in some topics.
+    /// Returns all groups' offsets and complete queue states for the topics in `topic_ids`.
     pub(super) fn back_up_topics(&self, image: &Image, topic_ids: &BTreeSet<Uuid>) -> Vec<SavedGroup> {
         let mut groups = self.back_up(image);
         for group in &mut groups {
@@ -139,7 +145,8 @@ impl GroupMachine {
         groups
     }
 
-    /// Sets offsets of a group, only while groups are closed: a late request must not move a group that runs again.
+    /// Sets a group's offsets from a backup. This works only while the cluster restore is running, so that a delayed
+    /// request cannot move the offsets of a group that is consuming again.
     pub(super) fn restore(&mut self, saved: &SavedGroup, at: &LeaderContext<'_>, out: &mut Decision) -> Restored {
         let image = &at.cluster.image;
         if !image.is_restoring() {
@@ -169,7 +176,8 @@ impl GroupMachine {
         Restored::Done
     }
 
-    /// Makes the consumers that came before the restore join again, so that they drop their positions and fetch the offsets.
+    /// Removes the members that joined a group before the restore. They then rejoin, drop their positions and fetch the
+    /// restored offsets.
     fn remove_members(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) {
         let ids: Vec<String> = match self.groups.get(id) {
             Some(Group::Classic(group)) => group.members().map(|(id, _)| id.clone()).collect(),

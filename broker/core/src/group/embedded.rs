@@ -25,7 +25,7 @@ pub(super) struct ConsumerSubscription {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct ConsumerAssignment {
     pub(super) partitions: ByName,
-    /// Whether the group's assignor added its own data.
+    /// Whether the assignment contains user data from the client-side assignor.
     pub(super) has_user_data: bool,
 }
 
@@ -34,7 +34,8 @@ pub(super) fn version(bytes: &[u8]) -> i16 {
     bytes.first_chunk().map_or(0, |version| i16::from_be_bytes(*version))
 }
 
-/// Reads only the topics, which all versions have in the same place. As in Kafka, the fields of later versions do not matter.
+/// Decodes only the topic names of a consumer's subscription. They are at the same position in all versions, so the
+/// fields of later versions are ignored, as in Kafka.
 pub(super) fn read_subscribed_topics(bytes: &[u8]) -> Result<Vec<String>, DecodeError> {
     let mut reader = Reader::new(BytesMut::from(bytes));
     read_version(&mut reader)?;

@@ -9,7 +9,8 @@ use super::records::DecodedRecord;
 use super::{Group, GroupMachine, TypeChange};
 use crate::record::Change;
 
-/// Producers without an open transaction that a partition remembers, so that it recognizes a marker that comes again.
+/// Number of producers without an open transaction that a partition remembers, in order to detect duplicate transaction
+/// markers.
 const KEPT_PRODUCERS: usize = 10_000;
 
 impl GroupMachine {
@@ -59,7 +60,8 @@ impl GroupMachine {
         }
     }
 
-    /// Ends a transaction, and puts its offsets in force if it is committed.
+    /// Applies a transaction marker. If the transaction is committed, its pending offsets become the groups' committed
+    /// offsets.
     pub(super) fn fold_marker(&mut self, marker: &TransactionMarker, offset: Offset) {
         self.transactions.fold_marker(marker, offset);
         self.transactions.forget_oldest(KEPT_PRODUCERS);

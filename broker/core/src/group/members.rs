@@ -272,7 +272,7 @@ impl GroupMachine {
         }
     }
 
-    /// Removes members whose deadline has passed, and does whatever else is due in a group.
+    /// Removes the members of a group that have timed out, and runs the group's other timed work that is due.
     pub(super) fn expire_group(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) {
         self.expire_share_members(id, at, out);
         match self.groups.get_mut(id) {

@@ -12,24 +12,26 @@ use super::share::ShareGroup;
 use super::{Group, GroupMachine};
 use crate::memory::MemoryPressure;
 
-/// An entry in the map of groups, whose nodes are partly empty.
+/// Estimated memory of one entry in the map of groups, including its share of partly empty B-tree nodes.
 const GROUP_BYTES: usize = 640;
-/// The maps of a group that has had members. Each keeps a node when it is empty.
+/// Estimated memory of the maps of a classic group that has had members. Each map keeps one B-tree node even when it is
+/// empty.
 const CLASSIC_GROUP_BYTES: usize = 2560;
 const CONSUMER_GROUP_BYTES: usize = 6144;
-/// A member, a name in its subscription, and a topic and a partition in its assignment and its target.
+/// Estimated memory of one group member. Each subscribed topic name adds `NAME_BYTES`, and each topic and partition in
+/// its current and target assignments adds `TOPIC_BYTES` and `PARTITION_BYTES`.
 const MEMBER_BYTES: usize = 2048;
 const NAME_BYTES: usize = 96;
 const TOPIC_BYTES: usize = 400;
 const PARTITION_BYTES: usize = 140;
-/// How often a leader has the id of a group in memory.
+/// Number of copies of a group's id that the leader keeps in memory.
 pub(super) const ID_COPIES: usize = 3;
 
-/// Clients repeat a request after this error, at the same coordinator.
+/// The error for a request that has to wait for free memory. Clients retry it at the same coordinator.
 const WAIT: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 
-/// The memory of live classic groups beyond the estimate for their last generations: members that wait for the next one, and
-/// metadata for protocols that were not selected.
+/// Estimated memory that the leader's classic groups use beyond their last recorded generation. It covers members that
+/// wait for the next generation, and metadata for protocols that were not selected.
 #[derive(Default)]
 pub(super) struct UnrecordedMembers {
     bytes_by_group: BTreeMap<String, usize>,
@@ -55,7 +57,7 @@ impl GroupMachine {
         groups * GROUP_BYTES + member_bytes + offset_bytes + self.queues.bytes()
     }
 
-    /// Runs `fold`, and counts what it changes in the members of a group.
+    /// Runs `fold`, and updates the memory estimate by the change that it causes in the members of the group `id`.
     pub(super) fn fold_and_count(&mut self, id: String, fold: impl FnOnce(&mut Self, String)) {
         let before = self.membership_bytes_of(&id);
         fold(self, id.clone());
@@ -63,7 +65,8 @@ impl GroupMachine {
         self.count_unrecorded(&id);
     }
 
-    /// Counts what the live members of a classic group have beyond its last generation.
+    /// Updates the estimate of the memory that a classic group's current members use beyond its last recorded
+    /// generation.
     pub(super) fn count_unrecorded(&mut self, id: &str) {
         let Some(Group::Classic(group)) = self.groups.get(id) else { return self.soft.unrecorded.set(id, 0) };
         let live_bytes: usize = group.members().map(|(_, member)| MEMBER_BYTES + member.payload_bytes()).sum();
@@ -80,7 +83,7 @@ impl GroupMachine {
         self.generations.get(id).map_or(&[], |generation| &generation.members)
     }
 
-    /// Rejects a member that joins, if it or its group has to wait for memory.
+    /// Rejects a joining member with a retriable error if the node lacks the memory for a new member or a new group.
     pub(super) fn check_memory_for_member(
         &self,
         id: &str,
@@ -99,7 +102,7 @@ impl GroupMachine {
         }
     }
 
-    /// Rejects a new group that has to wait for memory.
+    /// Rejects a request with a retriable error if it would create a group while the node is short of memory.
     pub(super) fn check_memory_for_group(&self, id: &str, pressure: MemoryPressure) -> Result<(), GroupError> {
         if pressure == MemoryPressure::Enough || self.groups.contains_key(id) {
             Ok(())
@@ -108,7 +111,8 @@ impl GroupMachine {
         }
     }
 
-    /// Rejects a commit that has to wait for memory. One that only replaces offsets never does.
+    /// Rejects an offset commit with a retriable error if the node lacks the memory for a new group or new offsets. A
+    /// commit that only replaces existing offsets is always accepted.
     pub(super) fn check_memory_for_commit(
         &self,
         request: &OffsetCommitRequest,
@@ -118,7 +122,8 @@ impl GroupMachine {
         if pressure == MemoryPressure::Full && self.offsets.would_grow(request) { Err(WAIT) } else { Ok(()) }
     }
 
-    /// Whether a group has fewer members than positions. Its consumers must be able to come back, however full the memory is.
+    /// Whether a group has fewer members than committed offsets and queues. Its consumers may be restarting, and must
+    /// be able to rejoin even if memory is full.
     fn is_restarting(&self, id: &str, group: &Group) -> bool {
         group.member_count() < self.offsets.count(id) + self.queues.count(id)
     }
@@ -142,7 +147,8 @@ fn no_memory_for(what: &str) -> GroupError {
     )
 }
 
-/// The first member stands for all, because this runs for each of their records.
+/// Estimates the memory of a consumer group. It assumes that all members are as large as the first, because it runs for
+/// every record of every member.
 fn consumer_group_bytes(group: &ConsumerGroup) -> usize {
     let first = group.members.values().next();
     let of_member = first.map_or(0, |member| member_bytes(member.topics.len(), member.assigned.len()));
@@ -162,7 +168,8 @@ fn member_bytes(subscribed_names: usize, assigned_topics: usize) -> usize {
     MEMBER_BYTES + subscribed_names * NAME_BYTES + assigned_topics * TOPIC_BYTES
 }
 
-/// The leader has the metadata of each member a second time, in the live group.
+/// Estimates the memory of a classic group's recorded generation. Each member's metadata counts twice, because the
+/// leader has a second copy in its in-memory group.
 fn generation_bytes(generation: &GroupMetadataValue) -> usize {
     let mut bytes = CLASSIC_GROUP_BYTES;
     for member in &generation.members {

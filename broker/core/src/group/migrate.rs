@@ -23,13 +23,14 @@ use crate::controller::image::Image;
 use crate::record::Change;
 use crate::time::millis;
 
-/// Why a group is not upgraded if its members do not use the embedded consumer protocol.
+/// The reason that is reported when a group cannot be upgraded because its members do not use the embedded consumer
+/// protocol.
 const MALFORMED: &str = "the subscription or assignment of a member cannot be decoded";
 
 /// A static member that comes back with the classic protocol, under a new id.
 #[derive(Clone, Copy)]
 pub(super) struct ReturningMember<'a> {
-    /// Its former id.
+    /// The member's former id.
     pub(super) replaces: &'a str,
     pub(super) id: &'a str,
     pub(super) member: &'a ConsumerMember,
@@ -136,7 +137,7 @@ fn consumer_member(
     }
 }
 
-/// Returns the part of a classic member's join that is recorded.
+/// Returns the session timeout and protocols of a classic member, in the form in which the member's record stores them.
 pub(super) fn classic_metadata(
     session_timeout_ms: i32,
     protocols: &[JoinGroupRequestProtocol],

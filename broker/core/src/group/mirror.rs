@@ -9,17 +9,20 @@ use crate::controller::image::Image;
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
-/// The commit timestamp that marks an offset as a copy.
+/// The special commit timestamp that marks an offset as copied by a mirror, rather than committed by a client of this
+/// cluster.
 pub(super) const COPIED: i64 = -1;
 
 impl GroupMachine {
-    /// Sets the offsets of a group that differ from earlier copies.
+    /// Copies a group's offsets from a mirror's source. It writes only offsets that have changed since the last copy,
+    /// and keeps those that a client has committed in this cluster.
     pub(super) fn copy(&mut self, source: SavedGroup, at: &LeaderContext<'_>, out: &mut Decision) -> Restored {
         let Some(source) = capped(source, &at.cluster.image) else { return Restored::Later };
         self.set_unused(source, at, out)
     }
 
-    /// Sets the offsets and queues that no client has used yet.
+    /// Sets a group's offsets or queues to the values in `source`, except for those that a client has already used in
+    /// this cluster.
     pub(super) fn set_unused(&mut self, source: SavedGroup, at: &LeaderContext<'_>, out: &mut Decision) -> Restored {
         let image = &at.cluster.image;
         if let Some(origin) = source.share_origin {
@@ -57,7 +60,8 @@ impl GroupMachine {
     }
 }
 
-/// Keeps the offsets in mirrored topics, none above the end of a promoted partition. Returns `None` if the image is too old for that.
+/// Returns `source` with only its offsets in mirrored topics, each capped at the end offset of its partition if that
+/// was promoted. Returns `None` if the image does not have a partition or its end offset yet.
 fn capped(mut source: SavedGroup, image: &Image) -> Option<SavedGroup> {
     let mut offsets = Vec::new();
     for offset in source.offsets.into_iter().filter(|offset| offset.offset >= 0) {

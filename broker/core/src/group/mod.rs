@@ -79,12 +79,12 @@ use crate::txn::partition::{SavedTransaction, Transactions};
 use crate::txn::verification::Verifications;
 use crate::view::View;
 
-/// Most records in one entry, if they need not be written together.
+/// Maximum number of records in one log entry, for records that need not be written atomically.
 const MAX_CHANGES_PER_BATCH: usize = 5_000;
-/// Nothing is deleted from the beginning of this log, only compacted.
+/// The log start offset, which is always 0: this log is only compacted, and retention never deletes from it.
 const LOG_START: Offset = Offset(0);
 
-/// The records and replies of a decision.
+/// The records to append and the replies to send as the result of one request or timeout.
 #[derive(Default)]
 struct Decision {
     changes: Vec<Change>,
@@ -101,7 +101,7 @@ impl Decision {
     }
 }
 
-/// The clocks, the settings and the topics that a group decides with.
+/// The clocks, settings and topic metadata that a group needs to handle a request.
 #[derive(Clone, Copy)]
 struct Context<'a> {
     now: Monotonic,
@@ -124,11 +124,12 @@ impl Context<'_> {
 
 /// A group, by the type of its protocol.
 enum Group {
-    /// Soft state, which only the leader has. [`GroupMachine::generations`] is the replicated part.
+    /// A classic group. It is soft state, which only the leader has; [`GroupMachine::generations`] holds the replicated
+    /// part.
     Classic(ClassicGroup),
-    /// Replicated state, which only `fold` changes, with soft state of the leader.
+    /// A consumer group: its replicated state, which only `fold` changes, and the leader's soft state.
     Consumer(ConsumerGroup, ConsumerSoftState),
-    /// Replicated state. [`GroupSoftState::shares`] has the rest.
+    /// The replicated state of a share group. [`GroupSoftState::shares`] holds the leader's soft state.
     Share(ShareGroup),
 }
 
@@ -139,7 +140,7 @@ enum TypeChange {
     ToConsumer(ConsumerSoftState),
 }
 
-/// The machine.
+/// The state machine of a group coordinator: one partition of `__consumer_offsets`.
 #[derive(Default)]
 pub struct GroupMachine {
     next_offset: Offset,
@@ -147,7 +148,7 @@ pub struct GroupMachine {
     groups: BTreeMap<String, Group>,
     /// The last completed generation of each classic group.
     generations: BTreeMap<String, GroupMetadataValue>,
-    /// The estimated memory of those generations, and of the members of other groups.
+    /// Estimated memory of the recorded generations of classic groups, and of the members of consumer and share groups.
     membership_bytes: usize,
     offsets: Offsets,
     partition_counts: PartitionCounts,
@@ -155,7 +156,7 @@ pub struct GroupMachine {
     transactions: Transactions,
     pending: PendingOffsets,
     verifications: Verifications<TransactionalCommit>,
-    /// Whether the last batch was about a share group.
+    /// Whether the last folded batch contained a record of a share group.
     has_folded_share_record: bool,
     soft: GroupSoftState,
 }
@@ -165,19 +166,21 @@ pub struct GroupMachine {
 struct GroupSoftState {
     deadlines: Deadlines,
     unrecorded: UnrecordedMembers,
-    /// The type change that the current decision records.
+    /// The id and new soft state of the group whose type the current decision changes, for example from classic to
+    /// consumer.
     type_change: Option<(String, TypeChange)>,
     next_offset_expiry: Option<Monotonic>,
     /// The image that the groups were last updated with.
     image: Arc<Image>,
     /// Deleted topics whose offsets still exist.
     deleted_topics: BTreeSet<(String, Uuid)>,
-    /// The groups that lack the partition count of a topic, or whose topics have grown.
+    /// The groups whose stored partition counts need an update, because a topic has no stored count or has gained
+    /// partitions.
     outdated_counts: BTreeSet<String>,
-    /// The share groups that have members.
+    /// The soft state of each share group that has members, by group id.
     shares: BTreeMap<String, ShareSoftState>,
     sweeps: Sweeps,
-    /// When leaders are next reminded of unwritten dead letters.
+    /// When to next remind partition leaders of dead letters that they have not written yet.
     next_reminder: Option<Monotonic>,
 }
 
@@ -435,7 +438,8 @@ impl Machine for GroupMachine {
         Some(self.view())
     }
 
-    /// A save of a queue has gathered all acknowledgements since the last one already (queue rule 3).
+    /// Whether the last folded entry may wait briefly to be flushed with others. Entries of share groups do not wait,
+    /// because a queue save already batches all acknowledgements since the previous save (queue rule 3).
     fn lingers(&self) -> bool {
         !self.has_folded_share_record
     }
@@ -495,7 +499,7 @@ impl Machine for GroupMachine {
     }
 }
 
-/// A snapshot: the records that lead to the state.
+/// A snapshot of the group coordinator, with the records from which its state can be rebuilt.
 #[derive(Clone, PartialEq, Message)]
 struct Snapshot {
     #[prost(int64, tag = "1")]
@@ -562,9 +566,9 @@ impl Group {
     }
 }
 
-/// Ending decisions, and updating groups when topics change.
+/// Methods that turn a decision into a log entry, and that update groups when topics change.
 impl GroupMachine {
-    /// Puts all records of a decision into one entry, which its replies wait for.
+    /// Puts all records of a decision into one log entry, and makes the decision's replies wait for that entry.
     fn finish(&self, at: &LeaderContext<'_>, decision: Decision, out: &mut Outcome<Reply>) {
         if !decision.changes.is_empty() {
             debug_assert!(out.append.is_none(), "the records of a decision would replace its marker");
@@ -633,8 +637,8 @@ impl GroupMachine {
         self.note_deletions(image);
     }
 
-    /// Schedules a consumer group after a change to the deadlines of one member. If the group is already due before that
-    /// member, the other members need not be checked.
+    /// Updates a consumer group's timer after the deadlines of one member have changed. If the timer already fires
+    /// before that member's deadline, the other members need not be checked.
     fn schedule_member(&mut self, id: &str, member: &str) {
         let next = match self.groups.get(id) {
             Some(Group::Consumer(_, soft)) => soft.member_deadline(member),

@@ -10,14 +10,17 @@ use crate::record::Change;
 
 /// When the retention time of a group's offsets starts.
 pub(super) enum RetentionStart {
-    /// When the last member left, or at a later commit. The time is -1 if the group never had members.
+    /// Retention starts when the last member left, or at the offset's commit if that is later. The value is the time at
+    /// which the last member left, or -1 if the group never had members.
     Emptied(i64),
-    /// At the commit, but only for topics without subscribers.
+    /// Retention starts at the offset's commit, and applies only to topics that are not in this set of subscribed
+    /// topics.
     Unsubscribed(BTreeSet<String>),
 }
 
 impl RetentionStart {
-    /// Returns `None` if no offsets of the group expire now.
+    /// Returns when retention starts for a classic group's offsets, or `None` if none of them can expire in the group's
+    /// current state.
     fn of_classic(group: &ClassicGroup) -> Option<Self> {
         if group.protocol_type().is_none() {
             return Some(Self::Emptied(group.state_since().0));

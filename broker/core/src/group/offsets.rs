@@ -23,14 +23,17 @@ use crate::controller::image::{Image, Topic};
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
-/// The memory of an offset without its metadata, of a topic in a group, and of a group.
+/// Estimated memory of one committed offset, without its metadata string. Each topic of a group adds `TOPIC_BYTES`, and
+/// each group `GROUP_BYTES`.
 const OFFSET_BYTES: usize = 112;
 const TOPIC_BYTES: usize = 256;
 const GROUP_BYTES: usize = 704;
-/// Metadata may grow to this length while memory is full. Kafka Streams keeps a time there.
+/// The length to which an offset's metadata may grow even while memory is full. Kafka Streams stores a timestamp in the
+/// metadata.
 const SMALL_METADATA_BYTES: usize = 64;
 
-/// The values are boxed, because a node of the map has room for eleven, and is seldom full.
+/// A group's committed offsets in one topic, by partition. The values are boxed, because each B-tree node allocates
+/// space for eleven values and is seldom full.
 type TopicOffsets = BTreeMap<i32, Box<OffsetCommitValue>>;
 type GroupOffsets = BTreeMap<String, TopicOffsets>;
 
@@ -123,7 +126,7 @@ impl Offsets {
         topics.flat_map(TopicOffsets::values).map(|value| value.commit_timestamp)
     }
 
-    /// Whether a commit has a new partition, or longer metadata.
+    /// Whether a commit would use more memory, because it has a partition without a stored offset, or longer metadata.
     pub(super) fn would_grow(&self, request: &OffsetCommitRequest) -> bool {
         for topic in &request.topics {
             for partition in &topic.partitions {
@@ -226,8 +229,9 @@ impl Offsets {
         all.take(limit).collect()
     }
 
-    /// Returns tombstones for the expired offsets of a group, at most `limit`, and whether the group has no other offsets.
-    /// The time of a copy begins when its mirror is gone.
+    /// Returns tombstones for at most `limit` expired offsets of a group, and whether the group has no other offsets.
+    /// An offset that a mirror has copied does not expire while the mirror exists. After that, this returns a record
+    /// that starts the offset's retention time.
     pub(super) fn expired(
         &self,
         id: &str,
@@ -357,7 +361,8 @@ fn fetch_requested(
     OffsetFetchResponseTopics { name: topic.name.clone(), topic_id: topic.topic_id, partitions }
 }
 
-/// Returns all offsets of a group that count.
+/// Returns all offsets of a group for an OffsetFetch response, except those of a deleted topic whose name a new topic
+/// has.
 fn fetch_all(group: &GroupOffsets, image: &Image) -> Vec<OffsetFetchResponseTopics> {
     let mut topics = Vec::new();
     for (name, offsets) in group {
@@ -376,8 +381,11 @@ fn fetch_all(group: &GroupOffsets, image: &Image) -> Vec<OffsetFetchResponseTopi
     topics
 }
 
-/// Offsets of a deleted topic do not count for a new topic with the same name. But if the image lacks the topic, this node may
-/// just not have learned of it yet. Returning no offset would make the group start over.
+/// Whether a committed offset applies to the topic that now has this name. The offsets of a deleted topic do not apply
+/// to a new topic with the same name.
+///
+/// If the image lacks the topic, the offset still applies: this node may not have learned of the topic yet, and
+/// returning no offset would reset the group's position.
 fn is_current(value: &OffsetCommitValue, topic: &str, image: &Image) -> bool {
     value.topic_id.is_nil() || image.topic(topic).is_none_or(|now| now.id == value.topic_id)
 }

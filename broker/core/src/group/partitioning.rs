@@ -1,7 +1,7 @@
 //! The partition of `__consumer_offsets` that a group belongs to.
 
-/// Returns the partition of a group. Clients and tools of Kafka compute the same: the hash code of a Java string, which is
-/// over UTF-16 units, without its sign.
+/// Returns the `__consumer_offsets` partition of a group. It takes the Java hash code of the group id, which is
+/// computed over UTF-16 code units, clears its sign bit, and returns the remainder by `partitions`.
 pub fn partition_of(group_id: &str, partitions: i32) -> i32 {
     let hash = group_id.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     (hash & i32::MAX) % partitions.max(1)

@@ -18,11 +18,11 @@ type TopicPartition = (String, i32);
 
 struct PendingOffset {
     value: OffsetCommitValue,
-    /// Where its record is in the log.
+    /// The offset of this commit's record in the coordinator's log.
     position: Offset,
 }
 
-/// The pending offsets of all groups. It has no empty maps.
+/// The offsets of all groups that were committed in transactions which are still open. No inner map is empty.
 #[derive(Default)]
 pub(super) struct PendingOffsets {
     groups: BTreeMap<String, BTreeMap<TopicPartition, BTreeMap<i64, PendingOffset>>>,
@@ -52,7 +52,8 @@ impl PendingOffsets {
         offsets.insert(producer, PendingOffset { value, position });
     }
 
-    /// Removes the pending offsets of a partition before this position, because a younger one is in force.
+    /// Removes a partition's pending offsets that were written before `position` in the coordinator's log, because a
+    /// newer commit has superseded them.
     pub(super) fn replace(&mut self, key: &OffsetCommitKey, position: Offset) {
         if planted!(PendingOffsetsWin) {
             return;
@@ -69,7 +70,8 @@ impl PendingOffsets {
         }
     }
 
-    /// Ends a producer's transaction. Returns the offsets that it puts in force.
+    /// Removes the pending offsets of a producer whose transaction has ended. Returns the offsets that now become
+    /// committed, which is none if the transaction was aborted.
     pub(super) fn end(&mut self, producer: i64, result: Marker) -> Vec<(OffsetCommitKey, OffsetCommitValue)> {
         let mut committed = Vec::new();
         for group in self.producers.remove(&producer).unwrap_or_default() {

@@ -9,15 +9,17 @@ use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use super::classic::{ClassicGroup, Join};
 use super::{Group, GroupMachine, Request};
 
-/// How often a record is in memory beside the group: as a log entry, twice while that is folded, and in a snapshot.
+/// Number of copies of a classic group's record that can be in memory besides the group itself: one in the log entry,
+/// two while the entry is folded, and one in a snapshot.
 const RECORD_COPIES: usize = 4;
-/// The lengths and timeouts of a member, its host, and its instance id.
+/// Estimated size of a member's small fields in the group's record: lengths, timeouts, host and instance id.
 const MEMBER_FIELD_BYTES: usize = 64;
-/// A join that enlarges the record leaves room for this fraction more, for the assignments that follow.
+/// When a JoinGroup enlarges the group's record, the estimated size is divided by this to get the extra memory to
+/// reserve for the assignments that follow.
 const ASSIGNMENT_FRACTION: usize = 8;
 
 impl GroupMachine {
-    /// Returns the memory that has to be free for the record that a request leads to.
+    /// Returns the free memory that is needed to write the classic group record that a request would cause.
     pub(super) fn record_working_bytes(&self, request: &Request) -> usize {
         match request {
             Request::Join(join) => self.join_bytes(join),
@@ -56,7 +58,8 @@ impl GroupMachine {
         self.bytes_to_write(&request.group_id, record_bytes(group) - old_bytes + new_bytes)
     }
 
-    /// What a record adds to the last one stays in memory. It counts once more, so that the next record fits as well.
+    /// Returns the free memory that is needed to write a group record of `record_bytes`. The growth since the previous
+    /// record stays in memory, so it is counted once more to make sure that the next record fits as well.
     fn bytes_to_write(&self, id: &str, record_bytes: usize) -> usize {
         let mut last_bytes = 0;
         for member in self.recorded_members(id) {
@@ -74,7 +77,7 @@ impl GroupMachine {
     }
 }
 
-/// Estimates the size of the record with the group's present members.
+/// Estimates the size of a classic group's record with its current members.
 fn record_bytes(group: &ClassicGroup) -> usize {
     let mut bytes = 0;
     for (id, member) in group.members() {
@@ -84,7 +87,8 @@ fn record_bytes(group: &ClassicGroup) -> usize {
     bytes
 }
 
-/// The record has the metadata of one protocol, which is selected later.
+/// Returns the size of the longest metadata among a member's protocols. The group's record stores the metadata of only
+/// one protocol, but that protocol is selected later.
 fn longest_metadata(protocols: &[JoinGroupRequestProtocol]) -> usize {
     protocols.iter().map(|protocol| protocol.metadata.len()).max().unwrap_or(0)
 }

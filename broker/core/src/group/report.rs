@@ -5,24 +5,24 @@ use highwater_protocol::ids::Timestamp;
 use super::{Group, GroupMachine, GroupReport};
 use crate::controller::image::Image;
 
-/// When a group was last used. The order is that of time.
+/// When a group was last used. Values sort from the least recently used to the most recently used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LastUse {
     /// The time at which the group's last member left, or the group last got a commit.
     At(Timestamp),
-    /// The group belongs to HTTP workers, which are not members.
+    /// The time is unknown, because the group is used by HTTP workers, which do not join it as members.
     Unknown,
     /// The group has members, or belongs to a subscription.
     Now,
 }
 
-/// What decides whether a group is reported.
+/// The facts about a group that decide whether metrics report it.
 pub struct GroupSummary<'a> {
     /// Group id.
     pub id: &'a str,
-    /// When it was last used.
+    /// When the group was last used.
     pub last_use: LastUse,
-    /// Its topics, each with the number of its offsets or queues.
+    /// The group's topics, each with the number of its offsets or queues.
     pub topics: Vec<(&'a str, usize)>,
 }
 

@@ -46,7 +46,7 @@ declare_requests! {
         ShareHeartbeat(heartbeat: super::ShareHeartbeat) -> ShareGroupHeartbeatResponse,
         /// ShareGroupDescribe, for the group of this id.
         DescribeShare(group: String) -> DescribedShareGroup,
-        /// The leaders of partitions load or save queues.
+        /// Requests from partition leaders to load or save the state of their queues.
         StoreQueues(requests: Vec<StoreRequest>) -> Vec<StoreAnswer>,
         /// DescribeShareGroupOffsets, for all topics of the group of this id.
         DescribeQueues(group: String) -> Vec<ReportedQueue>,
@@ -54,12 +54,12 @@ declare_requests! {
         DescribeFailures {
             /// Group id.
             group: String,
-            /// The size to which the ranges of all its queues are shortened.
+            /// The size limit for the failed ranges of all the group's queues together. Older ranges are merged to fit.
             max_bytes: usize,
         } -> Vec<ReportedFailures>,
         /// DescribeFailedRecords, for all groups.
         SummarizeFailures -> Vec<ReportedFailures>,
-        /// Who has created the share groups of these ids.
+        /// Asks which kind of client created each of the share groups with these ids.
         DescribeOrigins(groups: Vec<String>) -> BTreeMap<String, Origin>,
         /// AlterShareGroupOffsets, with the known leader epochs of its partitions, by topic id and number
         /// (queue rule 5).
@@ -69,7 +69,7 @@ declare_requests! {
         DeleteQueues(request: DeleteShareGroupOffsetsRequest) -> DeleteShareGroupOffsetsResponse,
         /// OffsetCommit.
         CommitOffsets {
-            /// Contains only topics that exist.
+            /// The client's request, reduced to the topics that exist.
             request: OffsetCommitRequest,
             /// The request's API version.
             version: i16,
@@ -85,9 +85,10 @@ declare_requests! {
             /// The entry with which the transaction began, or an error.
             answer: Result<DecisionNumber, ErrorCode>,
         } -> (),
-        /// End a transaction here.
+        /// Writes a transaction's commit or abort marker to this partition.
         WriteMarker(marker: effect::WriteMarker) -> (),
-        /// Abort a transaction that no coordinator knows. The reply is false if it has changed or ended since.
+        /// Aborts a hanging transaction, which no transaction coordinator knows. The reply is false if the transaction
+        /// has changed or ended since it was found.
         AbortHanging(transaction: OpenTransaction) -> bool,
         /// OffsetFetch.
         FetchOffsets {
@@ -104,15 +105,15 @@ declare_requests! {
         Delete(group: String) -> ErrorCode,
         /// OffsetDelete.
         DeleteOffsets(request: OffsetDeleteRequest) -> OffsetDeleteResponse,
-        /// Where all groups continue, for a backup.
+        /// Returns the offsets of all groups, for a backup.
         BackUp -> Vec<SavedGroup>,
-        /// Where all groups continue in the topics with these ids, which are about to be deleted.
+        /// Returns the offsets and queues of all groups in the topics with these ids, which are about to be deleted.
         BackUpTopics(topic_ids: BTreeSet<Uuid>) -> Vec<SavedGroup>,
-        /// Sets offsets in a deleted topic when it comes back. They must fit into one entry.
+        /// Sets a group's offsets in a deleted topic that is being restored. The offsets must fit into one log entry.
         Resume(group: SavedGroup) -> Restored,
-        /// Sets offsets from a backup. They must fit into one entry.
+        /// Sets a group's offsets from a backup. The offsets must fit into one log entry.
         Restore(group: SavedGroup) -> Restored,
-        /// Sets offsets from the source of a mirror. They must fit into one entry.
+        /// Sets a group's offsets from the source of a mirror. The offsets must fit into one log entry.
         Copy(group: SavedGroup) -> Restored,
         /// The controller's image changed. Offsets of deleted topics are deleted.
         UpdateCluster -> (),
@@ -123,55 +124,55 @@ declare_replies! {
     /// The answer to a [`Request`] of the same name.
     #[derive(Clone, PartialEq, Debug)]
     pub enum Reply {
-        /// To a JoinGroup.
+        /// The response to a JoinGroup request.
         Join(JoinGroupResponse),
-        /// To a SyncGroup.
+        /// The response to a SyncGroup request.
         Sync(SyncGroupResponse),
-        /// To a Heartbeat.
+        /// The response to a Heartbeat request.
         Heartbeat(HeartbeatResponse),
-        /// To a LeaveGroup.
+        /// The response to a LeaveGroup request.
         Leave(LeaveGroupResponse),
-        /// To a ConsumerGroupHeartbeat.
+        /// The response to a ConsumerGroupHeartbeat request.
         ConsumerHeartbeat(ConsumerGroupHeartbeatResponse),
-        /// To a ConsumerGroupDescribe.
+        /// One group's part of a ConsumerGroupDescribe response.
         DescribeConsumer(DescribedConsumerGroup),
-        /// To a ShareGroupHeartbeat.
+        /// The response to a ShareGroupHeartbeat request.
         ShareHeartbeat(ShareGroupHeartbeatResponse),
-        /// To a ShareGroupDescribe.
+        /// One group's part of a ShareGroupDescribe response.
         DescribeShare(DescribedShareGroup),
-        /// One answer for each load or save, in their order.
+        /// One answer for each request to load or save a queue, in the order of the requests.
         QueuesStored(Vec<StoreAnswer>),
-        /// All partitions of the group's topics, ordered by name and number.
+        /// A share group's progress in each partition of its topics, ordered by topic name and partition number.
         DescribeQueues(Vec<ReportedQueue>),
         /// The queues that have failed records.
         DescribeFailures(Vec<ReportedFailures>),
         /// The origins of the share groups that exist, by id.
         DescribeOrigins(BTreeMap<String, Origin>),
-        /// To an AlterShareGroupOffsets.
+        /// The response to an AlterShareGroupOffsets request.
         ResetQueues(AlterShareGroupOffsetsResponse),
-        /// To a DeleteShareGroupOffsets.
+        /// The response to a DeleteShareGroupOffsets request.
         DeleteQueues(DeleteShareGroupOffsetsResponse),
-        /// To an OffsetCommit.
+        /// The response to an OffsetCommit request.
         CommitOffsets(OffsetCommitResponse),
-        /// To an OffsetFetch.
+        /// One group's part of an OffsetFetch response.
         FetchOffsets(OffsetFetchResponseGroup),
-        /// To a DescribeGroups.
+        /// One group's part of a DescribeGroups response.
         Describe(DescribedGroup),
-        /// To a ListGroups.
+        /// This coordinator's groups, for a ListGroups response.
         List(Vec<ListedGroup>),
-        /// To a DeleteGroups.
+        /// One group's result in a DeleteGroups response.
         Delete(ErrorCode),
-        /// To an OffsetDelete.
+        /// The response to an OffsetDelete request.
         DeleteOffsets(OffsetDeleteResponse),
         /// The groups that have offsets or queues.
         BackedUp(Vec<SavedGroup>),
-        /// To a restore or a copy.
+        /// The outcome of restoring or copying a group's offsets.
         Restored(Restored),
         /// The coordinator uses the new image.
         ClusterUpdated,
-        /// The answer of a transaction's coordinator was noted.
+        /// The request was handled and has no result, as for the verification answer of a transaction coordinator.
         Noted,
-        /// The transaction has ended here.
+        /// The transaction's marker is written to this partition.
         MarkerWritten,
     }
 }
@@ -208,26 +209,26 @@ pub struct GroupReport {
     pub queues: Vec<ReportedQueue>,
 }
 
-/// How far a share group has come in a partition, as of the last save.
+/// A share group's progress in one partition, as of the last time that the partition's leader saved the queue.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReportedQueue {
     /// Topic name.
     pub topic: String,
     /// Partition number.
     pub partition: i32,
-    /// The first offset that is unfinished and due, or -1 if the queue has not begun.
+    /// The first offset that is neither finished nor delayed, or -1 if the queue has no start offset yet.
     pub start: i64,
-    /// The offset from which no record was handed out, or -1 if the queue has not begun.
+    /// The offset after the last record that was handed out, or -1 if the queue has no start offset yet.
     pub end: i64,
     /// Number of records below `end` that are unfinished and due.
     pub waiting: i64,
-    /// Number of records below `end` that wait for their time.
+    /// Number of records below `end` that are delayed until a later delivery time.
     pub delayed: i64,
     /// Number of records that wait for a retry.
     pub backing_off: i64,
-    /// Like `start`, but delayed records count, too.
+    /// The first unfinished offset. Unlike `start`, it takes delayed records into account.
     pub first_unfinished: i64,
-    /// Who has created its group, which decides about the defaults of its settings.
+    /// The kind of client that created the group, which determines the defaults of the group's settings.
     pub origin: Origin,
     /// Term of the leader whose log these offsets belong to, or 0 if that is unknown.
     pub leader_epoch: i32,
@@ -244,9 +245,9 @@ pub struct ReportedFailures {
     pub partition: PartitionId,
     /// Term of the leader whose log these offsets belong to, or -1 if that is unknown.
     pub leader_epoch: i32,
-    /// The records that it has given up, in ascending order.
+    /// The ranges of records that the queue no longer tries to deliver, in ascending order.
     pub ranges: Vec<FailedRange>,
-    /// The records without attempts left that its subscription keeps retrying.
+    /// The ranges of records that have no attempts left, but that the queue's subscription keeps retrying.
     pub blocking: Vec<FailedRange>,
 }
 

@@ -14,7 +14,7 @@ use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::producer::ProducerIdAndEpoch;
 use crate::txn::verification::Waiting;
 
-/// How long a commit waits for the coordinator to verify its transaction.
+/// How long a TxnOffsetCommit waits for the transaction coordinator to verify its transaction.
 const VERIFICATION_TIMEOUT_MS: u64 = 5_000;
 /// From this version of TxnOffsetCommit on, errors name a stale member epoch and a missing group.
 const NEW_ERRORS: i16 = 6;
@@ -26,7 +26,7 @@ pub struct OffsetsTransaction {
     pub transactional_id: Arc<str>,
     /// The producer.
     pub producer: ProducerIdAndEpoch,
-    /// Whether this leader adds its partition to the transaction. Older clients have done so before.
+    /// Whether this leader adds its partition to the transaction. Older clients add it themselves before they commit.
     pub adds: bool,
 }
 
@@ -38,7 +38,8 @@ pub(super) struct TransactionalCommit {
 }
 
 impl GroupMachine {
-    /// Decides a commit. The first one of a transaction waits until the coordinator has verified it.
+    /// Handles a TxnOffsetCommit. The first commit of a transaction waits until the transaction coordinator has
+    /// verified the transaction.
     pub(super) fn commit_in_transaction(
         &mut self,
         at: &LeaderContext<'_>,
@@ -86,7 +87,8 @@ impl GroupMachine {
         decision.reply(token, Reply::CommitOffsets(response));
     }
 
-    /// Checks the producer's epoch, and the member, which may say nothing about itself. A rebalance does not matter.
+    /// Checks the producer epoch and the group member of a TxnOffsetCommit. A request that names no member is accepted,
+    /// and so is a commit during a rebalance.
     fn check_transactional_commit(&self, commit: &TransactionalCommit, image: &Image) -> Result<(), ErrorCode> {
         let TransactionalCommit { request, version, transaction } = commit;
         let OffsetCommitRequest { group_id, member_id, group_instance_id, .. } = request;
@@ -117,7 +119,7 @@ impl GroupMachine {
         }
     }
 
-    /// Handles the coordinator's answer.
+    /// Handles the transaction coordinator's answer to a request to verify a transaction.
     pub(super) fn verified(
         &mut self,
         at: &LeaderContext<'_>,
@@ -150,7 +152,7 @@ impl GroupMachine {
         }
     }
 
-    /// Ends a transaction.
+    /// Writes the marker that commits or aborts a transaction in this partition.
     pub(super) fn write_marker(
         &mut self,
         at: &LeaderContext<'_>,

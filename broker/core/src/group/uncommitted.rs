@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{Group, GroupMachine, embedded};
 use crate::controller::image::Image;
 
-/// A checksum of a client's id and host. A fetch names no group, so only these connect it with a member.
+/// A checksum of a client's id and host. A Fetch request names no group, so this is the only way to match it to a group
+/// member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientDigest(pub u32);
 
@@ -16,12 +17,12 @@ pub struct UncommittedPartition {
     pub topic: String,
     /// Partition number.
     pub partition: i32,
-    /// The member that has it.
+    /// Identifies the client of the member that the partition is assigned to.
     pub client: ClientDigest,
 }
 
 impl ClientDigest {
-    /// Takes the host as DescribeGroups shows it.
+    /// Returns the checksum of a client. `client_host` must be in the form that DescribeGroups shows.
     pub fn of(client_id: &str, client_host: &str) -> Self {
         Self(crc32fast::hash(format!("{client_id}{client_host}").as_bytes()))
     }
@@ -39,7 +40,8 @@ impl GroupMachine {
     }
 }
 
-/// Returns the existing partitions that the members of a consumer group have.
+/// Returns the existing partitions that are assigned to the members of a consumer group, each with a checksum of its
+/// member's client.
 pub(super) fn assigned_partitions<'a>(group: &Group, image: &'a Image) -> BTreeMap<(&'a str, i32), ClientDigest> {
     let mut assigned = BTreeMap::new();
     match group {

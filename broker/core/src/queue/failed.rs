@@ -27,7 +27,8 @@ pub struct FailedRange {
     /// Why the records were given up.
     #[prost(string, tag = "5")]
     pub reason: String,
-    /// 0 if all records of the range have failed. Otherwise it was merged, and at most this many have.
+    /// For a range that was merged from several, an upper bound on the number of its records that have failed. It is 0
+    /// if all records of the range have failed.
     #[prost(int64, tag = "6")]
     pub merged_records: i64,
 }
@@ -67,8 +68,8 @@ impl FailedRange {
     }
 }
 
-/// Returns the newest ranges that fit into `max_bytes`, after one range for all others. They must be in ascending
-/// order.
+/// Returns the newest ranges that fit into `max_bytes`, with all older ranges merged into the first. `ranges` must be
+/// in ascending order.
 pub(crate) fn shorten<'a>(
     ranges: impl DoubleEndedIterator<Item = &'a FailedRange>,
     max_bytes: usize,

@@ -27,11 +27,11 @@ pub use self::stored::{
 
 /// Longest id of a group that has queues, in bytes. Each stored record repeats it.
 pub const MAX_GROUP_ID_BYTES: usize = 255;
-/// Most queues of one partition in the leader's memory. Each produce looks at all of them.
+/// Maximum number of queues of one partition in the leader's memory. Each produce request iterates over all of them.
 pub const MAX_QUEUES: usize = 10_000;
 /// With this many delayed records, a queue reads no new ones.
 pub const MAX_DELAYED: usize = 100_000;
-/// Most ranges of failed records that a queue keeps apart. Beyond that, it merges the oldest ones.
+/// Maximum number of separate ranges of failed records in a queue. Beyond that, the oldest ranges are merged.
 pub const MAX_FAILED_RANGES: usize = 10_000;
 /// Longest reason that a worker gives for a dead letter, in bytes. It is part of each save until the letter is written.
 pub const MAX_REASON_BYTES: usize = 200;

@@ -13,7 +13,8 @@ use highwater_protocol::records::stream::RecordStream;
 use super::request::{LockedRange, Wanted};
 use crate::config::topic::TopicConfig;
 
-/// Most runs of one read. A batch may have millions of records.
+/// Maximum number of runs of consecutive records in one read. The limit is needed because a batch may have millions of
+/// records.
 const MAX_RUNS: usize = 10_000;
 /// Most headers that are decoded in one batch.
 pub const MAX_HEADERS: usize = 1_000_000;
@@ -65,7 +66,7 @@ impl Batches {
         std::iter::from_fn(move || Batch::split_off(&mut rest).ok())
     }
 
-    /// Whether [`Read::of`] has to decompress.
+    /// Whether [`Read::of`] has to decompress any of these batches.
     pub fn are_costly(&self, wanted: &Wanted, config: &TopicConfig) -> bool {
         self.all().any(|batch| is_compressed(&batch.header) && needs_records(&batch.header, wanted, config))
     }
@@ -164,8 +165,8 @@ impl Read {
         Ok(())
     }
 
-    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether
-    /// there is room for more.
+    /// Adds the run of one record if its offset is between `next` and `last`, and advances `next` past it. Returns
+    /// whether the read may hold more runs.
     fn add_record(&mut self, run: Run, next: &mut i64, last: i64) -> bool {
         // The offsets inside a batch are the producer's word.
         if (*next..=last).contains(&run.first) {

@@ -40,10 +40,11 @@ pub enum Action {
     },
     /// Ends a wait.
     EndWait(u64),
-    /// Settles records that a holder has locked, all or none. They must be in ascending order. The reply waits for a
-    /// save.
+    /// Acknowledges records that a holder has locked, either all or none. The ranges must be in ascending order. The
+    /// reply waits until the coordinator has stored the change.
     Settle(Holder, Vec<Settlement>),
-    /// Settles single records, each on its own. The reply waits for a save.
+    /// Acknowledges single records, each with its own result. The reply waits until the coordinator has stored the
+    /// change.
     SettleEach(Vec<(Offset, Claim)>),
     /// Ends all locks of a holder.
     Release(Holder),
@@ -79,7 +80,7 @@ pub struct LogState {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Holder(pub u64);
 
-/// How many records one take may lock, and for how long.
+/// How many records one request may lock, and for how long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
     /// Most records. [`Mode::Batches`] may exceed it.
@@ -90,8 +91,8 @@ pub struct Limits {
     pub mode: Mode,
     /// How long the locks last.
     pub lock: LockTime,
-    /// Whether the same response has records of other queues. It then gets no records that have failed often, because
-    /// those are isolated.
+    /// Whether the same response also has records of other queues. If so, it gets no records that have failed often,
+    /// because those must be delivered alone.
     pub has_others: bool,
 }
 
@@ -111,13 +112,13 @@ pub enum Mode {
 pub enum LockTime {
     /// The lock lasts as long as the group's settings say.
     OfGroup,
-    /// This many ms.
+    /// The lock lasts this number of milliseconds.
     Millis(u64),
     /// The lock lasts until the record is settled or released. A release does not count as a failed attempt.
     Unlimited,
 }
 
-/// A holder's verdict on a range of records.
+/// A lock holder's acknowledgement of a range of records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settlement {
     /// First offset.
@@ -128,7 +129,7 @@ pub struct Settlement {
     pub verdict: Verdict,
 }
 
-/// What a holder says about a record.
+/// The outcome that a lock holder reports for a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// The record was processed.
@@ -153,15 +154,15 @@ pub enum Verdict {
     Expired,
     /// The holder returns the record without having attempted it.
     Return,
-    /// The lock starts again.
+    /// The lock is renewed for this duration.
     Renew(LockTime),
 }
 
 /// A request about one record, from a caller without a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Claim {
-    /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the
-    /// log has the same record as in the lock's term.
+    /// An acknowledgement under a lock. [`Verdict::Done`] is accepted even after the lock has ended, because the caller
+    /// has checked that the log still has the same record as in the lock's term.
     Locked(LockId, Verdict),
     /// Deliver the finished record once more. The caller has checked that the log has it, and has had it since this
     /// epoch.
@@ -181,7 +182,7 @@ pub struct LockId {
     pub holder: Holder,
 }
 
-/// Locked records with the same history.
+/// Consecutive locked records with the same delivery history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LockedRange {
     /// First offset.
@@ -273,10 +274,10 @@ pub struct QueueError {
     pub message: String,
 }
 
-/// How records have left a queue without being done, and without a letter in a dead-letter topic.
+/// Why records have left a queue without being processed, and without being written to a dead-letter topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DropReason {
-    /// A worker has rejected them.
+    /// A worker has rejected the records.
     Rejected,
     /// The records had no attempts left.
     Attempts,
@@ -284,7 +285,7 @@ pub enum DropReason {
     Age,
     /// Retention or DeleteRecords removed the records before they were finished.
     Retention,
-    /// A client has reported them as a gap.
+    /// A client has reported the offsets as a gap without records.
     Gap,
     /// The dead letters of the records could not be written.
     DeadLetter,

@@ -11,8 +11,8 @@ use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset, ShareConf
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
 
-/// The first back-off of a group that our tools have created. With `TOOLS_ATTEMPTS`, the last attempt comes 17 minutes
-/// after the first.
+/// The first retry back-off of a group that Highwater's own client or HTTP API has created. With `TOOLS_ATTEMPTS`, the
+/// last attempt comes 17 minutes after the first.
 const TOOLS_BACKOFF_MS: i64 = 2_000;
 const TOOLS_ATTEMPTS: i32 = 10;
 
@@ -46,9 +46,10 @@ pub struct QueueSettings {
     pub reads_committed: bool,
     /// How long a lock lasts, unless the worker names a time.
     pub lock_ms: u64,
-    /// After how many failed attempts a record is given up. `None` if the queue's driver decides that.
+    /// The number of failed attempts after which a record is given up. `None` if the caller, such as a push
+    /// subscription, decides that itself.
     pub attempt_limit: Option<u32>,
-    /// Most unfinished records, without delayed ones.
+    /// Maximum number of unfinished records, not counting delayed records.
     pub window: usize,
     /// Whether share consumers may renew locks.
     pub may_renew: bool,
@@ -58,9 +59,11 @@ pub struct QueueSettings {
     pub max_age_ms: Option<u64>,
     /// Where records go that are given up.
     pub dead_letters: Option<DeadLetterSettings>,
-    /// Whether the queue keeps the offsets of given-up records that get no letter. Otherwise they are dropped.
+    /// Whether the queue keeps the offsets of records that were given up without a dead letter. Otherwise such records
+    /// are dropped.
     pub keeps_failed: bool,
-    /// Whether a rejected record may be given up if there are no letters. Otherwise it is delivered again.
+    /// Whether a rejected record may be given up if the group has no dead-letter topic. Otherwise the record is
+    /// delivered again.
     pub may_drop: bool,
 }
 
@@ -80,7 +83,7 @@ pub enum Start {
 /// How a group's dead letters are written.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeadLetterSettings {
-    /// Name of the topic for them.
+    /// The name of the dead-letter topic.
     pub topic: String,
     /// Whether a letter has the record's key, value and headers.
     pub copies: bool,
@@ -93,7 +96,7 @@ pub struct DeadLetterSettings {
 }
 
 impl QueueSettings {
-    /// Returns the settings of a queue. `origin` is who created its group.
+    /// Returns the settings of a queue. `origin` is the kind of client that created its group.
     pub fn of(cluster: &Cluster, id: &QueueId, origin: Origin) -> Self {
         match origin {
             Origin::Members | Origin::Http | Origin::Tools => Self::of_group(cluster, &id.group, origin),
@@ -101,8 +104,8 @@ impl QueueSettings {
         }
     }
 
-    /// Returns the settings of a subscription's queue, for which those of the group do not apply. Without a usable
-    /// subscription, the queue gives up no record.
+    /// Returns the settings of a subscription's queue, to which the group's settings do not apply. If the subscription
+    /// is missing or unusable, the queue never gives up a record.
     fn of_subscription(cluster: &Cluster, id: &QueueId) -> Self {
         let subscription = cluster.image.subscription(&id.group);
         let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());

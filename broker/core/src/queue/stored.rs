@@ -43,7 +43,8 @@ pub struct Generation {
     pub offset: i64,
 }
 
-/// Orders the loads and saves of a queue (queue rule 1). Each message has a new one, also when it is repeated.
+/// A fencing token that orders the loads and saves of a queue (queue rule 1). Each message gets a new token, even if it
+/// is a retry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Message)]
 pub struct Fence {
     /// Term of the partition's leader.
@@ -57,7 +58,7 @@ pub struct Fence {
 /// A queue without its delayed records.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct StoredQueue {
-    /// The offset from which no record was handed out, or -1 if the queue has not begun.
+    /// The offset after the last record that was handed out, or -1 if the queue has no start offset yet.
     #[prost(int64, tag = "1")]
     pub end: i64,
     /// Term of the leader whose log these offsets belong to, or -1 if a reset did not know it (queue rule 5).
@@ -88,7 +89,8 @@ pub struct StoredRange {
     pub dead: Option<String>,
 }
 
-/// A record that waits for its time outside the window.
+/// A record whose delivery is delayed until a later time. It does not count against the queue's window of unfinished
+/// records.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct DelayedRecord {
     /// The record's offset.
@@ -157,7 +159,7 @@ pub struct Loaded {
     /// The queue's generation.
     #[prost(message, required, tag = "1")]
     pub generation: Generation,
-    /// Who created the group.
+    /// The kind of client that created the group.
     #[prost(enumeration = "Origin", tag = "2")]
     pub origin: i32,
     /// The queue.
@@ -191,7 +193,8 @@ pub enum StoreResult {
     /// The save is committed, or the check has passed.
     #[prost(message, tag = "2")]
     Saved(()),
-    /// A later leader, or a later message of this one, came first.
+    /// The coordinator has already accepted a message from a newer partition leader, or a newer message from the same
+    /// leader.
     #[prost(message, tag = "3")]
     Fenced(()),
     /// The queue was reset or deleted since it was loaded.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use highwater_protocol::ids::Monotonic;
 
-/// A client's connection to this node. Newer ones are greater.
+/// A client's connection to this node. Newer connections compare as greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Connection {
     /// When the node accepted it.
@@ -19,7 +19,7 @@ pub struct Connection {
     pub number: u64,
 }
 
-/// The connection on which each id was last changed in this term.
+/// For each transactional id, the connection whose request last changed it in this term.
 #[derive(Default)]
 pub(super) struct Connections {
     elected: Monotonic,

@@ -82,8 +82,9 @@ impl TxnMachine {
         }
     }
 
-    /// InitProducerId. A transaction that is still open is aborted first, and the epoch that its marker takes is given
-    /// to nobody: the aborted producer could take it for the answer to its own EndTxn (transaction rule 5).
+    /// Handles InitProducerId. A transaction that is still open is aborted first. No producer gets the epoch of that
+    /// abort marker, because the aborted producer could mistake it for the answer to its own EndTxn (transaction rule
+    /// 5).
     fn init(
         &self,
         at: &LeaderContext<'_>,
@@ -146,7 +147,7 @@ impl TxnMachine {
         TxnVerdict::Change(Arc::clone(id), new, Reply::Producer(producer))
     }
 
-    /// Adds partitions. The first ones begin the transaction.
+    /// Adds partitions to a transaction. Adding the first partitions begins the transaction.
     fn add(
         &self,
         at: &LeaderContext<'_>,
@@ -253,7 +254,7 @@ impl TxnMachine {
     }
 }
 
-/// Checks that a producer is the one in force.
+/// Checks that `producer` has the current producer id and epoch of the transactional id.
 fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
     match known.producer {
         current if current == producer => Ok(()),

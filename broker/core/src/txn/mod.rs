@@ -50,13 +50,13 @@ use crate::view::View;
 const MIN_TIMEOUT_MS: u64 = 10_000;
 /// How often markers are sent again to partitions that have not confirmed them.
 const RESEND_MS: u64 = 1_000;
-/// How often the leader looks for ids that were not used for a long time. Each election begins this wait again.
+/// How often the leader looks for transactional ids that have expired. Each election restarts this interval.
 const EXPIRY_CHECK_MS: u64 = 60_000;
-/// Most ids that one entry removes, and most transactions that it completes.
+/// Maximum number of transactional ids that one log entry removes, and of transactions that one log entry completes.
 const MAX_RECORDS: usize = 1_000;
 /// Most partitions of one transaction, so that its record fits into an entry.
 const MAX_PARTITIONS: usize = 10_000;
-/// The memory of an id without its text, which the leader has twice.
+/// Estimated memory of one transactional id, without its text. The leader stores the text twice.
 const ID_BYTES: usize = 512;
 /// The memory of a partition in an open transaction.
 const PARTITION_BYTES: usize = 160;
@@ -275,7 +275,8 @@ impl TxnMachine {
         }
     }
 
-    /// Whether a request may belong to an earlier transaction of the same epoch.
+    /// Whether a request may be a delayed duplicate that belongs to an earlier transaction with the same producer
+    /// epoch, because it came on an outdated connection.
     fn may_be_delayed(&self, id: &str, waiting: &WaitingRequest) -> bool {
         if planted!(OldConnectionCounts) {
             return false;
@@ -287,7 +288,7 @@ impl TxnMachine {
         keeps_epoch && waiting.connection.is_some_and(|connection| self.soft.connections.is_outdated(id, connection))
     }
 
-    /// Records the new state of an id, and starts what follows from it.
+    /// Writes the new state of a transactional id to the log, and starts the follow-up work, such as sending markers.
     fn change(&mut self, at: &LeaderContext<'_>, id: &str, new: &Transaction, out: &mut Outcome<Reply>) {
         // The map keeps the old state until the new entry is folded.
         let old_phase = self.transactions.get(id).map(|known| known.phase);
@@ -367,7 +368,7 @@ impl TxnMachine {
         out.effects.push((Until::Committed(wait), Effect::WriteMarkers(effect)));
     }
 
-    /// Records, in one entry, that all transactions are complete whose partitions have their markers.
+    /// Completes, in one log entry, the transactions whose markers were written to all their partitions.
     fn complete_transactions(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         if out.append.is_some() {
             return;
@@ -389,7 +390,7 @@ impl TxnMachine {
         }
     }
 
-    /// Aborts a transaction that has been open for too long. The next one of the same id has its own deadline.
+    /// Aborts the transaction of `id`, which has timed out. The next transaction of that id gets its own deadline.
     fn abort_timed_out(&mut self, at: &LeaderContext<'_>, id: &str, out: &mut Outcome<Reply>) {
         self.soft.timeouts.set(id, None);
         if let Some(known) = self.transactions.get(id)

@@ -31,14 +31,14 @@ pub(crate) struct ProducerInLog {
     pub(crate) first_offset: Option<Offset>,
     /// The offset of its last batch, if that was folded after the snapshot.
     last_offset: Option<Offset>,
-    /// The decision of its last marker.
+    /// The number of the coordinator's decision in the producer's last marker.
     pub(crate) decision: DecisionNumber,
     /// The coordinator's term in its last marker; -1 if there was none.
     pub(crate) coordinator_epoch: i32,
     /// The offset of the producer's last marker.
     marker_offset: Offset,
-    /// The newest timestamp of its open transaction. Its marker gets the same: with the time of the broker, each
-    /// transaction with old records would begin a new segment.
+    /// The newest timestamp in the producer's open transaction. The marker gets this timestamp too: with the broker's
+    /// time, each transaction with old records would begin a new segment.
     timestamp: i64,
 }
 
@@ -211,7 +211,7 @@ impl Transactions {
         self.producers.values().map(|known| known.marker_offset).max()
     }
 
-    /// Returns the last decision about a producer.
+    /// Returns the decision number of the producer's last transaction marker in this log.
     pub(crate) fn decision(&self, producer: i64) -> DecisionNumber {
         self.get(producer).map_or_else(DecisionNumber::default, |known| known.decision)
     }

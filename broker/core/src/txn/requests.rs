@@ -104,7 +104,7 @@ pub enum Reply {
     NeedsProducerId,
     /// The partitions belong to the open transaction. The number is that of the entry with which it began.
     Verified(DecisionNumber),
-    /// The result is final. The producer to use from now on.
+    /// The transaction's result is final. Contains the producer id and epoch to use from now on.
     Ended(ProducerIdAndEpoch),
     /// Nothing was done, because the request may be a delayed one: close its connection.
     OutdatedConnection,
@@ -114,7 +114,8 @@ pub enum Reply {
     Described(Box<Description>),
     /// All transactional ids of this partition.
     Listed(Vec<Description>),
-    /// Kafka's error code. Of the producer errors, this is always PRODUCER_FENCED; old clients get another one.
+    /// The request failed with this Kafka error code. A fenced producer always gets PRODUCER_FENCED here, which is
+    /// replaced with another code for old clients.
     Rejected(ErrorCode),
 }
 

@@ -41,7 +41,8 @@ pub(super) struct TxnSoftState {
 }
 
 impl TxnSoftState {
-    /// Lets a request wait. One that has waited before keeps its place and its deadline.
+    /// Queues a request until the previous transaction of its id is complete. A request that has waited before goes to
+    /// the front of the queue, and keeps its deadline.
     pub(super) fn wait(&mut self, id: &str, mut waiting: WaitingRequest, now: Monotonic) {
         let wait_ms = if matches!(waiting.request, Request::Init { .. }) { INIT_WAIT_MS } else { WAIT_MS };
         let queue = self.waiting.entry(id.to_owned()).or_default();

@@ -33,15 +33,15 @@ pub(super) enum TxnPhase {
     Complete(Marker),
 }
 
-/// A transactional id.
+/// The coordinator's state for one transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Transaction {
-    /// The producer in force. In phase Prepared, its epoch is that of the markers.
+    /// The current producer id and epoch. In phase `Prepared`, the epoch is the one that the markers carry.
     pub(super) producer: ProducerIdAndEpoch,
     /// The producer id that takes over once the transaction is complete, because the epochs are used up.
     pub(super) next: Option<i64>,
-    /// What a repeated request would name: the producer before InitProducerId in phase Empty, and the producer whose
-    /// transaction has ended in the later phases.
+    /// The producer id and epoch that a retried request would carry. In phase `Empty`, this is the producer before
+    /// InitProducerId. In later phases, it is the producer whose transaction has ended.
     pub(super) last: Option<ProducerIdAndEpoch>,
     pub(super) phase: TxnPhase,
     /// The epoch of the transaction that the markers end.
@@ -80,8 +80,8 @@ impl Transaction {
         }
     }
 
-    /// The producer that a client uses from now on. While the markers of its last transaction are on their way, it may
-    /// not be in force yet.
+    /// Returns the producer id and epoch that the client has to use from now on. They may not be in effect yet while
+    /// the markers of its last transaction are being written.
     pub(super) fn announced(&self) -> ProducerIdAndEpoch {
         self.next.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: 0 })
     }
@@ -216,7 +216,7 @@ impl Transaction {
 }
 
 impl TxnPhase {
-    /// The number in Kafka's records.
+    /// Returns the number that stands for this phase in Kafka's records.
     pub(super) fn number(self) -> i8 {
         match self {
             Self::Empty => 0,
@@ -239,7 +239,7 @@ impl TxnPhase {
         }
     }
 
-    /// Kafka's name, for tools.
+    /// Returns the name that Kafka uses for this phase, for tools.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",

@@ -43,7 +43,7 @@ impl<T> ProducerQueue<T> {
     }
 }
 
-/// The queues of all producers.
+/// The requests that wait for the coordinator to verify their transactions, in one queue for each producer.
 pub(crate) struct Verifications<T> {
     queues: BTreeMap<ProducerIdAndEpoch, ProducerQueue<T>>,
     verifications: u64,
@@ -80,9 +80,11 @@ impl<T> Verifications<T> {
         Some(Effect::Verify(Verify { verification, transactional_id, producer, adds }))
     }
 
-    /// Notes the coordinator's answer. It counts only if the transaction began after the last marker here. Otherwise
-    /// the answer crossed that marker, or it comes from a coordinator that no longer leads. Returns the requests that
-    /// are rejected, and why.
+    /// Handles the coordinator's answer to a verification. Returns the error and the waiting requests if they have to
+    /// be rejected.
+    ///
+    /// A positive answer counts only if the transaction began after the producer's last marker in this partition.
+    /// Otherwise the answer raced with that marker, or comes from a coordinator that is no longer the leader.
     pub(crate) fn answer(
         &mut self,
         producer: ProducerIdAndEpoch,

@@ -20,14 +20,16 @@ pub(super) struct NewerBackup {
 }
 
 impl Restore {
-    /// Whether a cluster was restored, and neither it nor a successor owns the folder that it came from.
+    /// Whether a cluster is a test restore: it was restored from another cluster, and neither it nor its successor has
+    /// taken over that cluster's folder in the bucket.
     pub(super) async fn is_rehearsal(&self, cluster_id: Uuid, origins: &[Uuid]) -> Result<bool, BucketError> {
         let Some(&origin) = origins.first() else { return Ok(false) };
         let owner = self.successor(cluster_id).await?.unwrap_or(cluster_id);
         Ok(self.successor(origin).await? != Some(owner))
     }
 
-    /// Warns if the cluster that is to be restored is a rehearsal, or if related clusters have more of all topics or of one.
+    /// Warns if the cluster to restore is a test restore, or if related clusters have backed up records that its backup
+    /// lacks. With `topic_id`, only that topic is compared.
     pub(super) async fn report_relatives(
         &self,
         cluster_id: Uuid,
@@ -88,7 +90,9 @@ impl Restore {
         in_descendants.map(drop)
     }
 
-    /// Compares each origin with the cluster that was restored from it, unless a take-over has done that. The newest origin is first.
+    /// Returns the partition backups of a cluster's ancestors that have records which the cluster restored from them
+    /// lacks. `origins` lists the ancestors, newest first. Ancestors that were taken over are skipped, because the
+    /// take-over has compared them.
     pub(super) async fn newer_backups(
         &self,
         cluster_id: Uuid,
@@ -146,7 +150,8 @@ impl Restore {
         Ok(has_more.then_some(NewerBackup { topic, folder, name }))
     }
 
-    /// Whether a trim or retention has deleted records that the old cluster still had, as a rehearsal may.
+    /// Whether the newest backup in the folder `own` lacks the first records of the old cluster's manifest `old`. A
+    /// trim or retention may have deleted them, for example in a test restore.
     async fn begins_later(&self, own: Folder, old: &SavedManifest) -> Result<bool, BucketError> {
         let Some(first) = old.objects().next() else { return Ok(false) };
         let Some(name) = Contents::list(&*self.bucket, own).await?.manifests.pop_last() else { return Ok(false) };

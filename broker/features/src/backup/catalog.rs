@@ -18,10 +18,10 @@ use super::{Rejection, Restore, bucket_failed};
 
 /// How many backups a listing has in memory at a time.
 const READ_AT_ONCE: usize = 4;
-/// How many partitions of each deleted topic it looks at.
+/// How many partitions of each deleted topic are sampled to find the time of the topic's first backup.
 const SAMPLED_PARTITIONS: usize = 8;
 
-/// What a listing says about a cluster.
+/// The state of a cluster, as `highwater backup list` shows it.
 #[derive(Clone, Copy)]
 enum ClusterState {
     Damaged,
@@ -35,7 +35,7 @@ enum ClusterState {
 }
 
 impl ClusterState {
-    /// Returns its name in a response.
+    /// Returns the name of this state in a response.
     fn name(self) -> &'static str {
         match self {
             Self::Damaged => "damaged",
@@ -70,7 +70,8 @@ impl TopicCandidate {
 }
 
 impl TopicSource {
-    /// What a topic had before a restore is in the folder of an origin.
+    /// Returns where in the bucket to look for a topic's records. With `may_be_older`, that includes the folders of the
+    /// clusters that this cluster was restored from (`origins`), which have the records from before the restore.
     pub(super) fn of(cluster_id: Uuid, topic_id: Uuid, may_be_older: bool, origins: &[Uuid]) -> Self {
         let mut cluster_ids = vec![cluster_id];
         if may_be_older {
@@ -110,13 +111,13 @@ impl Restore {
         Ok((clusters, report))
     }
 
-    /// Returns the clusters that have a folder in the bucket, as many as a listing shows.
+    /// Returns the ids of the clusters that have a folder in the bucket, at most `LISTED_BACKUPS` of them.
     pub(super) async fn cluster_ids(&self) -> Result<Vec<Uuid>, BucketError> {
         let folders = self.bucket.list_folders("").await?;
         Ok(folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).take(LISTED_BACKUPS).collect())
     }
 
-    /// Returns the row of a cluster, and its origins.
+    /// Returns a cluster's row in the list of backups, and the ids of the clusters that it was restored from.
     async fn describe(&self, cluster_id: Uuid) -> Result<(BackedUpCluster, Vec<Uuid>), BucketError> {
         let index = Index::list(&*self.bucket, cluster_id).await?;
         let read = async {
@@ -188,8 +189,8 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns the time from which on the first partitions of a topic have a backup. That is 0 if no manifest has a time, and `None`
-    /// if there is nothing to restore.
+    /// Returns the earliest time at which all sampled partitions of a topic have a backup. The result is 0 if no
+    /// manifest has a time, and `None` if there is nothing to restore.
     pub(super) async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
             let mut times = Vec::new();
@@ -219,7 +220,7 @@ impl Restore {
         live.chain(image.bucket.deleted.values().map(|topic| TopicCandidate::deleted(topic))).collect()
     }
 
-    /// Reads the state of a cluster, which must have one.
+    /// Reads the backup of a cluster's state at a restore point. Fails if the bucket has no such backup.
     pub(super) async fn state_of(
         &self,
         cluster_id: Uuid,
@@ -237,7 +238,7 @@ impl Restore {
         Err(Rejection::new(ErrorCode::ResourceNotFound, message))
     }
 
-    /// Warns if backups of the time that is asked for may have been deleted.
+    /// Warns if the backups of the requested restore time may have been deleted already.
     pub(super) async fn check_time(
         &self,
         index: &Index,
@@ -256,14 +257,15 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns the earliest time of which all backups are left, if there is one. A cluster that has taken over goes on deleting them.
+    /// Returns the earliest time since which no backup of a cluster has been deleted, if there is such a time. A
+    /// `successor` that has taken over keeps deleting old backups, so none may be left.
     fn earliest_ms(&self, index: &Index, newest: &StateObject, successor: Option<Uuid>) -> Option<i64> {
         let swept_at = if successor.is_some() { self.backups.cluster.clock().wall.0 } else { newest.saved_at };
         let earliest_ms = index.earliest_ms(newest, swept_at);
         (earliest_ms <= next_second(newest.saved_at) || successor.is_none()).then_some(earliest_ms)
     }
 
-    /// Returns the cluster that has taken over from this one, if any.
+    /// Returns the id of the cluster that has taken over the bucket folder of `cluster_id`, if any.
     pub(super) async fn successor(&self, cluster_id: Uuid) -> Result<Option<Uuid>, BucketError> {
         match read_owner(&*self.bucket, cluster_id).await {
             // That must not keep anybody from a good backup.

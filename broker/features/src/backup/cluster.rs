@@ -26,14 +26,15 @@ use super::tasks::{Task, partitions_of};
 use super::times::Evidence;
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, groups, invalid, make_step};
 
-/// What to do with a cluster that cannot take a backup.
+/// The advice in the error for a cluster into which no backup can be restored.
 const START_AGAIN: &str =
     "start the nodes on empty data directories, and keep clients away until the restore has begun";
-/// How many topics the error names that says that this cluster is not empty.
+/// The maximum number of topics named in the error that rejects a restore into a non-empty cluster.
 const NAMED_TOPICS: usize = 10;
 
 impl Restore {
-    /// Begins or continues the restore of a cluster. When this returns, only the partitions are still at work.
+    /// Begins or continues the restore of the cluster `source` into this cluster. When this returns, state and groups
+    /// are restored, but the partitions may still be fetching their records.
     pub async fn cluster(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         let image = self.backups.cluster.image();
@@ -46,7 +47,7 @@ impl Restore {
         }
     }
 
-    /// Gives up a restore that cannot be finished.
+    /// Cancels a cluster restore that cannot be finished. The cluster keeps what was restored so far.
     pub async fn cancel(&self) -> Result<Report, Rejection> {
         // It does not wait for its turn, which a restore that hangs would have.
         ask_controller(&self.backups.cluster, requests::no_change()).await?;
@@ -187,7 +188,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Reads the state that is asked for, with the rights of the newest one.
+    /// Reads the backup of the cluster state at the requested restore point, but with the permissions of the newest
+    /// backup, so that revoked permissions do not come back.
     async fn read_backup(
         &self,
         source: Uuid,
@@ -214,7 +216,8 @@ impl Restore {
         Ok(backup)
     }
 
-    /// Returns the cluster that has taken over from the source. Fails if that is the right one to restore.
+    /// Returns the cluster that has taken over from `source`, if any. Fails if the operator should restore that cluster
+    /// instead.
     async fn check_successor(
         &self,
         source: Uuid,
@@ -243,7 +246,7 @@ impl Restore {
         Ok(Some(newer))
     }
 
-    /// Checks that this cluster has no records and no schemas.
+    /// Returns the controller step that begins a cluster restore. Fails if this cluster already has records or schemas.
     async fn first_step(&self, run: u64, source: Uuid, state: &SavedState) -> Result<Step, Rejection> {
         let image = self.backups.cluster.image();
         let mut contents: Vec<String> = self.topics_with_records(&image).await?.into_iter().collect();
@@ -275,7 +278,8 @@ impl Restore {
         Ok(Step::begin(run, source, state, &kept, &replaced))
     }
 
-    /// Keeps records from reaching an empty topic between the last look at it and its deletion.
+    /// Closes the empty topics that the restore will replace, so that no record arrives between the last check that
+    /// they are empty and their deletion.
     async fn close_replaced_topics(&self, state: &SavedState) {
         let image = self.backups.cluster.image();
         let mut partitions = Vec::new();
@@ -304,7 +308,8 @@ impl Restore {
         Ok(ends.into_iter().filter(|end| end.offset > 0).map(|end| format!("records in {}", end.topic)).collect())
     }
 
-    /// Makes all steps on a copy of the image, so that nothing is changed unless all can be.
+    /// Applies all restore steps to a copy of the metadata image, so that nothing is changed unless all steps can
+    /// succeed. Returns the resulting image, and what the steps had to skip.
     async fn rehearse(&self, first: Step, run: u64, mut state: SavedState) -> Result<(Image, Vec<String>), Rejection> {
         let image = self.backups.cluster.image();
         let fixed = Arc::clone(self.backups.cluster.node().static_config());
@@ -357,7 +362,7 @@ fn describe_right(acl: &Acl) -> String {
     format!("{} on {resource} for {} from {}", acl.operation.name(), acl.principal, acl.host)
 }
 
-/// Warns if the groups of a coordinator were never saved, or last before `old_ms`.
+/// Warns if the groups of any coordinator were never backed up, or were last backed up before `old_ms`.
 fn report_old_groups(saved: Option<&GroupsObject>, old_ms: i64, report: &mut Report) {
     let oldest_ms = match saved {
         Some(saved) => {

@@ -11,7 +11,8 @@ use super::limits::RESTORE_REQUESTS;
 use super::objects::newest_state;
 
 impl Restore {
-    /// Names the cluster and the topic of each such partition, of all topics or of one.
+    /// Finds the partitions that have newer records in other clusters restored from `source` or its `origins`, and
+    /// returns the cluster id and topic name of each. With `topic_id`, only that topic is checked.
     pub(super) async fn newer_in_descendants(
         &self,
         source: Uuid,
@@ -44,7 +45,8 @@ impl Restore {
         Ok(newer.into_iter().flatten().collect())
     }
 
-    /// Whether a partition ends later than it was restored, or later than in the source.
+    /// Whether the newest backup in a restored partition's `folder` ends after the offset at which the partition was
+    /// restored, or after its backup in the cluster `source`.
     async fn has_gone_on(&self, folder: Folder, source: Uuid) -> Result<bool, BucketError> {
         let Some(end) = self.newest_end(folder).await? else { return Ok(false) };
         let restored_end = RestorePlan::load_if_any(&*self.bucket, folder).await?.map(|plan| plan.next_offset().0);

@@ -13,7 +13,7 @@ use super::partitions::Survey;
 use super::{Rejection, Restore, tasks};
 
 impl Restore {
-    /// Checks that a single topic fits into the limits of its prefixes.
+    /// Checks that a single restored topic fits into the disk limits of its name prefixes.
     pub(super) async fn check_limits(&self, survey: &Survey, after: &Image, topic: &str) -> Result<(), Rejection> {
         let mut total = 0;
         for ((topic_id, index), bytes) in survey.downloads() {
@@ -24,7 +24,8 @@ impl Restore {
         check_growth(&self.backups.cluster, &[(topic, total)]).await
     }
 
-    /// `after` has the topics where they will be.
+    /// Checks that each node has enough free disk space for the restored records. `after` is the metadata image with
+    /// the replicas where they will be after the restore.
     pub(super) async fn check_disk_space(&self, survey: &Survey, after: &Image) -> Result<(), Rejection> {
         let mut needed: BTreeMap<i32, u64> = BTreeMap::new();
         for ((topic_id, index), bytes) in survey.downloads() {

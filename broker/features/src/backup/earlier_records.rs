@@ -11,15 +11,16 @@ use highwater_node::tiering::{BackupName, Contents, RestorePoint, SavedManifest}
 
 use super::report::time;
 
-/// A backup of one partition.
+/// An earlier backup of a partition, with records that were deleted before the backup that is being restored.
 pub(super) struct EarlierBackup {
-    /// The number of its offsets below the log start of the chosen one.
+    /// How many of this backup's offsets are below the log start of the backup that is being restored.
     records: i64,
-    /// The values of `--at` that choose it.
+    /// The values of `--at` that select this backup.
     times_ms: Range<i64>,
 }
 
-/// Reads at most `reads` manifests. One that cannot be read must not keep anybody from the chosen one.
+/// Searches a partition's earlier backups for the one with the most records below `log_start`, reading at most `reads`
+/// manifests. Unreadable manifests are skipped, so that they do not block the restore.
 pub(super) async fn search(
     bucket: &dyn Bucket,
     contents: &Contents,
@@ -51,7 +52,8 @@ pub(super) async fn search(
     (!times_ms.is_empty()).then_some(EarlierBackup { records, times_ms })
 }
 
-/// Returns a line for each time that the partitions of a topic need. Mostly one time fits all.
+/// Returns report lines with the `--at` times that select the earlier backups of a topic's partitions. Usually one time
+/// fits all partitions.
 pub(super) fn describe(topic: &str, mut backups: Vec<(i32, &EarlierBackup)>) -> Vec<String> {
     let mut lines = Vec::new();
     while let Some(at_ms) = backups.iter().map(|(_, backup)| backup.times_ms.end - 1).min() {
@@ -67,12 +69,14 @@ pub(super) fn describe(topic: &str, mut backups: Vec<(i32, &EarlierBackup)>) -> 
     lines
 }
 
-/// Returns the most records that a manifest has, and the position of the last such one.
+/// Returns the size of the largest range in `offsets`, and the position of the manifest that has it. The last manifest
+/// wins a tie.
 fn best(offsets: &BTreeMap<usize, Range<i64>>) -> Option<(i64, usize)> {
     offsets.iter().map(|(position, deleted)| (deleted.end - deleted.start, *position)).max()
 }
 
-/// Chooses the first and the last manifest, and then the middle of the unread ones that may have most.
+/// Returns the position of the manifest that the search reads next: the first, the last, and then the middle of the
+/// unread range that may have the most deleted records. Returns `None` if no unread manifest can be better.
 fn next_position(offsets: &BTreeMap<usize, Range<i64>>, manifests: usize) -> Option<usize> {
     let ends = [0, manifests.checked_sub(1)?];
     if let Some(end) = ends.into_iter().find(|end| !offsets.contains_key(end)) {

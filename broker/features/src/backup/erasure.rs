@@ -15,21 +15,22 @@ use super::tasks::{Task, name_of, partitions_of};
 use super::topic::choose;
 use super::{Rejection, Restore, bucket_failed, is_copy_disabled};
 
-/// What becomes of the manifests of a topic.
+/// The outcome of erasing a topic's earlier backups: which manifests are deleted, and why others stay.
 #[derive(Default)]
 struct Erasure {
     deleted: usize,
     /// Number of manifests that are not old enough to be deleted.
     later: usize,
-    /// The markers of the holds on the deleted ones, and of all other holds.
+    /// The markers of the holds on the deleted manifests. `remaining` has the markers of all other holds.
     ended: BTreeSet<Marker>,
     remaining: BTreeSet<Marker>,
-    /// Why some stay although they are old enough.
+    /// The reasons why some manifests stay although they are old enough to be erased.
     exceptions: BTreeSet<String>,
 }
 
 impl Restore {
-    /// Deletes the manifests that were written before a time, in all histories. The objects that only they named become garbage.
+    /// Deletes a topic's manifests that were written before `before_ms`, in all backup histories. Objects that no other
+    /// manifest references become garbage.
     pub async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
         let lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
@@ -79,7 +80,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Has the leaders write backups without the records that their logs have lost. Names the partitions where that fails.
+    /// Makes a topic's partition leaders write new backups without the records that were deleted from their logs.
+    /// Returns the partitions where that fails, each with the reason.
     async fn renew_newest(&self, topic_id: Uuid) -> Vec<String> {
         let image = self.backups.cluster.image();
         let Some(topic) = image.topic_by_id(topic_id) else { return Vec::new() };
@@ -100,7 +102,8 @@ impl Restore {
         has_backups && !is_copy_disabled(&self.backups, &image, topic)
     }
 
-    /// Names the folders with this topic in which this cluster may delete no objects.
+    /// Returns descriptions of the copies of a topic that this cluster may not erase, because their folders are pinned
+    /// or belong to other clusters.
     async fn copies_of_others(&self, topic_id: Uuid) -> Result<Vec<String>, BucketError> {
         let owned = owned_clusters(&self.backups);
         let mut copies = Vec::new();
@@ -123,7 +126,8 @@ impl Restore {
         Ok(copies)
     }
 
-    /// Names the trimmed records that share a tiered object with later ones.
+    /// Describes the trimmed records of a partition that cannot be erased because they share a tiered object with later
+    /// records, if there are any.
     async fn cut_object(&self, contents: &Contents) -> Result<Option<String>, BucketError> {
         let Some(&name) = contents.manifests.last() else { return Ok(None) };
         let Some(saved) = SavedManifest::read(&*self.bucket, contents.folder, name).await? else { return Ok(None) };

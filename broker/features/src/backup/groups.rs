@@ -26,14 +26,15 @@ use super::partitions::Survey;
 use super::report::Report;
 use super::{Rejection, Restore, ask_controller, silent};
 
-/// With what groups come back.
+/// The kind of restore that sets the offsets of groups: of a whole cluster, or of a deleted topic.
 #[derive(Clone, Copy)]
 pub(super) enum Occasion {
     Cluster,
     DeletedTopic,
 }
 
-/// Returns the groups of each coordinator, or nothing for one that does not answer. With `topic_ids`, they have only these topics.
+/// Returns the groups of each coordinator, or `None` for a coordinator that does not answer. If `topic_ids` is not
+/// empty, only the offsets in those topics are included.
 pub(crate) async fn gather(cluster: &Cluster, image: &Image, topic_ids: &[Uuid]) -> Vec<Option<Vec<SavedGroup>>> {
     let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
     let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
@@ -51,8 +52,8 @@ async fn groups_of(cluster: &Cluster, partition: i32, topic_ids: &[Uuid]) -> Opt
 }
 
 impl Restore {
-    /// Sets the offsets of groups. Returns the ids of those that cannot get them, because this cluster has another type of group
-    /// under that id.
+    /// Restores the offsets of groups. Returns the ids of the groups that were skipped because this cluster has a group
+    /// of another type with the same id.
     pub(super) async fn set_groups(
         &self,
         groups: Vec<SavedGroup>,
@@ -93,7 +94,8 @@ impl Restore {
         Ok(taken)
     }
 
-    /// Repeats a request while the coordinator is being elected, or its image is behind.
+    /// Sends a request to a group coordinator, and retries for up to `RESTORE_RETRY_TIME` while the coordinator is
+    /// being elected or its metadata image is behind.
     async fn insist(&self, request: GroupsRequest) -> Result<GroupsResponse, Rejection> {
         let deadline = Instant::now() + RESTORE_RETRY_TIME;
         while Instant::now() < deadline {
@@ -106,7 +108,8 @@ impl Restore {
     }
 }
 
-/// Returns the groups in batches for one request, each with the partition of its coordinator. Creates those if they do not exist.
+/// Splits groups into batches that each fit into one request, and returns each batch with the partition of its
+/// coordinator. Creates `__consumer_offsets` if it does not exist.
 pub(crate) async fn batches(
     cluster: &Cluster,
     groups: Vec<SavedGroup>,
@@ -149,7 +152,8 @@ pub(super) async fn with_offsets_topic(cluster: &Cluster) -> Result<Arc<Image>, 
     Ok(image)
 }
 
-/// Returns the groups with offsets that the restored partitions have.
+/// Clamps the offsets of groups to the offset ranges of the restored partitions, and warns of groups that were ahead.
+/// Drops offsets of partitions that are not restored, and groups that have no offset left.
 pub(super) fn fit(mut groups: Vec<SavedGroup>, survey: &Survey, report: &mut Report) -> Vec<SavedGroup> {
     let mut ahead = BTreeSet::new();
     for group in &mut groups {

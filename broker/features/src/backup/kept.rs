@@ -24,7 +24,8 @@ use super::{Rejection, Restore, ask_controller, bucket_failed, change_cluster, i
 const EXAMPLES: usize = 3;
 const STATE: &str = "settings, permissions or schemas";
 
-/// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
+/// Returns the warnings for `cluster health` about abandoned backup histories and pinned backups. Only the controller's
+/// leader has any. While the bucket fails, the cached warnings are returned.
 pub async fn warnings(backups: &Backups) -> Vec<String> {
     let is_in_charge = backups.cluster.node().controller().serving().is_some()
         && backups.cluster.node().bucket_status().ownership == Ownership::Ours;
@@ -69,7 +70,8 @@ warnings.push(history_warning(cluster_id, number, &names, &markers));
     Ok(warnings)
 }
 
-/// Tells a restored cluster if its origin has ended its pins, or if it has lost that folder again.
+/// Returns a warning for the restored cluster `own_id` if the cluster `origin` no longer keeps backups pinned for it,
+/// or if another take-over has undone its take-over of `origin`.
 async fn origin_warning(bucket: &dyn Bucket, origin: Uuid, own_id: Uuid) -> Result<Option<String>, BucketError> {
     let mut pins = Marker::list(bucket, origin).await?;
     pins.retain(|marker| marker.holder == Holder::Cluster(own_id));
@@ -85,7 +87,8 @@ async fn origin_warning(bucket: &dyn Bucket, origin: Uuid, own_id: Uuid) -> Resu
     )))
 }
 
-/// Returns the topics of which a history has more. One whose name cannot be read goes by its id.
+/// Returns the names of the topics for which the abandoned backup history `number` has records that the cluster lacks.
+/// A topic whose name cannot be read is listed by its id.
 async fn topic_names(image: &Image, bucket: &dyn Bucket, number: u32, markers: &[Marker]) -> Vec<String> {
     let topic_ids: Vec<Uuid> = markers.iter().map(|marker| marker.topic_id).filter(|id| !id.is_nil()).collect();
     let mut names: BTreeMap<Uuid, String> = image.topics().map(|topic| (topic.id, topic.name.clone())).collect();
@@ -115,7 +118,7 @@ fn history_warning(cluster_id: Uuid, number: u32, topics: &[String], markers: &[
     )
 }
 
-/// Returns this cluster, and those that it has taken over.
+/// Returns the ids of this cluster and of the clusters whose bucket folders it has taken over.
 pub(super) fn owned_clusters(backups: &Backups) -> Vec<Uuid> {
     let image = backups.cluster.image();
     let foreign = backups.cluster.node().bucket_status().foreign_origins;
@@ -123,7 +126,8 @@ pub(super) fn owned_clusters(backups: &Backups) -> Vec<Uuid> {
     [image.cluster_id].into_iter().chain(origins).collect()
 }
 
-/// Returns those that hold backups of a cluster, each with its markers.
+/// Returns the histories, clusters and topics that keep backups of a cluster from being deleted, each with its markers
+/// in the bucket.
 async fn holders(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<BTreeMap<Holder, Vec<Marker>>, BucketError> {
     let mut holders = BTreeMap::new();
     let markers = Marker::list(bucket, cluster_id).await?;
@@ -136,7 +140,8 @@ async fn holders(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<BTreeMap<Holde
 }
 
 impl Restore {
-    /// Adds the left histories and the pins of a cluster to its row in a listing.
+    /// Adds a cluster's abandoned backup histories, and the clusters that have pinned its backups, to its row in the
+    /// list of backups.
     pub(super) async fn describe_kept(&self, cluster: &mut BackedUpCluster) -> Result<(), BucketError> {
         for (holder, markers) in holders(&*self.bucket, cluster.cluster_id).await? {
             match holder {
@@ -148,7 +153,8 @@ impl Restore {
         Ok(())
     }
 
-    /// A name or a time that cannot be read is left out.
+    /// Describes an abandoned backup history by its topics and the time of its last backup. Names and times that cannot
+    /// be read are left out.
     async fn describe_history(&self, number: u32, markers: Vec<Marker>) -> KeptHistory {
         let topics = topic_names(&self.backups.cluster.image(), &*self.bucket, number, &markers).await;
         let times = stream::iter(markers).map(|marker| marker.time_ms(&*self.bucket)).buffered(RESTORE_REQUESTS);
@@ -157,7 +163,8 @@ impl Restore {
         KeptHistory { number: number.into(), saved_at_ms: last.unwrap_or(-1), topics }
     }
 
-    /// Checks that a cluster has had the history that is asked for, and otherwise tells of those that have more than the newest.
+    /// Checks that the bucket keeps the backup history that the restore asks for. If it asks for none, warns of
+    /// abandoned histories that have data which the newest backup lacks.
     pub(super) async fn check_history(
         &self,
         cluster_id: Uuid,
@@ -184,7 +191,7 @@ impl Restore {
         Ok(())
     }
 
-    /// Ends the holds of a left history. Its objects are then deleted like other garbage.
+    /// Deletes an abandoned backup history by releasing its holds. Its objects are then deleted like other garbage.
     pub async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
@@ -219,7 +226,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Empties the folders of the partitions that only a deleted history had. They have no leader that would do it.
+    /// Empties the bucket folders of partitions that existed only in a deleted backup history. Such partitions have no
+    /// leader that would clean up.
     async fn delete_surplus_partitions(&self, marker: &Marker) -> Result<(), BucketError> {
         let bucket = &*self.bucket;
         let is_surplus = |folder: Folder| {
@@ -247,7 +255,7 @@ impl Restore {
         Ok(())
     }
 
-    /// Ends the pins of a cluster that was restored from this one.
+    /// Releases the backups that the cluster `other` pinned when it was restored from this cluster.
     pub async fn unpin(&self, other: Uuid) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
@@ -270,7 +278,7 @@ impl Restore {
         Ok(report)
     }
 
-    /// Returns the markers of a restored cluster in the folders that this one owns.
+    /// Returns the markers of the pins that the cluster `restored` has in the bucket folders that this cluster owns.
     pub(super) async fn pins_of(&self, restored: Uuid) -> Result<Vec<Marker>, Rejection> {
         let mut markers = Vec::new();
         for cluster_id in owned_clusters(&self.backups) {

@@ -22,7 +22,8 @@ use super::tasks::{Reports, Task, partitions_of};
 use super::times::{Reaches, SavedReach};
 use super::{ask_controller, groups, is_copy_disabled, objects};
 
-/// What the last backup has beside records. Fields may be added, but never changed or removed.
+/// The part of a deleted topic's last backup that is not records: the offsets of groups, and the backup progress of
+/// each partition. It is stored in the bucket, so fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct LastBackupObject {
     #[prost(int64, tag = "1")]
@@ -31,7 +32,7 @@ pub(super) struct LastBackupObject {
     pub(super) reaches: Vec<SavedReach>,
     #[prost(message, repeated, tag = "3")]
     pub(super) groups: Vec<SavedGroup>,
-    /// Whether all coordinators have answered.
+    /// Whether all group coordinators answered, so that `groups` is complete.
     #[prost(bool, tag = "4")]
     pub(super) has_all_groups: bool,
 }
@@ -50,8 +51,8 @@ pub fn gets_last_backup(backups: &Backups, topic: &str) -> bool {
         && !is_copy_disabled(backups, &image, topic)
 }
 
-/// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the
-/// reason. These take records again.
+/// Closes topics for writes and backs them up before their deletion, in at most `within`. Returns the topics whose
+/// backups are incomplete, each with the reason, and reopens them.
 pub async fn back_up_last(backups: &Backups, topic_ids: BTreeSet<Uuid>, within: Duration) -> BTreeMap<Uuid, String> {
     let task = Task { patience: LAST_BACKUP_PATIENCE, ..Task::new(TaskKind::BackUpLast) };
     let failures = back_up(backups, task, &topic_ids, within.min(LAST_BACKUP_TIME)).await;
@@ -63,7 +64,8 @@ pub async fn back_up_last(backups: &Backups, topic_ids: BTreeSet<Uuid>, within: 
     failures
 }
 
-/// Returns the topics whose backups are incomplete, each with the reason.
+/// Backs up the records and group offsets of topics that are about to be deleted. Returns the topics whose backups are
+/// incomplete, each with the reason.
 async fn back_up(
     backups: &Backups,
     task: Task,
@@ -105,7 +107,8 @@ fn partitions_by_id(backups: &Backups, topic_ids: impl Iterator<Item = Uuid>) ->
     topic_ids.filter_map(|id| image.topic_by_id(id)).flat_map(|topic| partitions_of(topic)).collect()
 }
 
-/// Returns the topics with a partition whose backup is incomplete, each with the reason of the first.
+/// Returns the topics that have a partition with an incomplete backup, each with the reason of its first such
+/// partition.
 fn failures_of(reports: &Reports) -> BTreeMap<Uuid, String> {
     let mut failures = BTreeMap::new();
     for (&(topic_id, partition), report) in reports {

@@ -6,7 +6,8 @@ use highwater_core::controller::image::Image;
 
 use super::report::Report;
 
-/// Reports what a cluster lacks after the restore of a state.
+/// Adds warnings about what the restore of a cluster does not bring back: passwords of users, secrets of subscriptions,
+/// and mirrors.
 pub(super) fn of_cluster(state: &SavedState, after: &Image, report: &mut Report) {
     for holding in Holding::all() {
         match holding {
@@ -53,7 +54,8 @@ pub(super) fn of_cluster(state: &SavedState, after: &Image, report: &mut Report)
     }
 }
 
-/// Reports what does not follow a topic to its new name.
+/// Adds a warning about what a topic loses when it is restored under a new name: ACLs, subscriptions, group offsets and
+/// its mirror.
 pub(super) fn of_topic(report: &mut Report) {
     let left_out = Holding::all().filter_map(|holding| match holding {
         Holding::Acls => Some("ACLs"),

@@ -16,16 +16,19 @@ use super::objects::{Index, StateObject, read, state_key};
 use super::service::Backups;
 use super::{Rejection, bucket_failed, change_cluster, compute, make_step, silent};
 
-/// What the controller's leader knows about the folder `backup`.
+/// The state with which one leader of the controller names its backups in the bucket folder `backup`, detects backups
+/// of other writers, and deletes replaced ones.
 pub(super) struct Lineage {
     pub(super) term: LeaderEpoch,
     writer: u64,
     sequence: u64,
-    /// Whether the bucket has a state of this leader.
+    /// Whether this leader has written a backup of the cluster state to the bucket.
     has_written: bool,
-    /// The last state that it has left. Leaving it again after a failed write would skip ids each time.
+    /// The last state backup whose history this leader has abandoned. Abandoning it again after a failed write would
+    /// skip ids each time.
     left: Option<BackupName>,
-    /// Since when each replaced backup has waited. `None` until the waits of earlier leaders are read.
+    /// Since when each replaced backup has waited for its deletion. It is `None` until the times that earlier leaders
+    /// have saved are read.
     replaced: Option<Garbage>,
 }
 
@@ -58,8 +61,8 @@ impl Lineage {
         Ok(name)
     }
 
-    /// Begins a new history if the newest state is one that the controller has never had: the controller has gone back, or a copy
-    /// of its disks has written it.
+    /// Begins a new backup history if the bucket's newest state backup is unknown to the controller. That happens if
+    /// the controller's log was rolled back, or if a cluster on a copy of its disks wrote the backup.
     pub(super) async fn compare(
         &mut self,
         backups: &Backups,
@@ -96,12 +99,13 @@ impl Lineage {
         Ok(())
     }
 
-    /// Notes that the bucket has a state of this leader.
+    /// Records that this leader has written a backup of the cluster state.
     pub(super) fn note_written(&mut self) {
         self.has_written = true;
     }
 
-    /// Returns the keys of the backups that were replaced a whole delay ago. The last ones of each history stay.
+    /// Returns the keys of the state and group backups that were replaced at least `remote.delete.delay.ms` ago. The
+    /// last backups of each history are never due.
     pub(super) async fn find_due(
         &mut self,
         backups: &Backups,
@@ -134,12 +138,13 @@ impl Lineage {
         Ok(due)
     }
 
-    /// Returns the waits of the replaced backups, for the next leader.
+    /// Returns since when each replaced backup has waited for its deletion, in the form that is saved for the next
+    /// leader.
     pub(super) fn saved_waits(&self, backups: &Backups) -> Option<SavedGarbage> {
         self.replaced.as_ref()?.to_saved(&backups.cluster.image().bucket)
     }
 
-    /// Deletes the backups that are due.
+    /// Deletes the replaced backups in `due`, after confirming that this node still leads the controller.
     pub(super) async fn sweep(
         &self,
         backups: &Backups,
@@ -162,7 +167,8 @@ impl Lineage {
     }
 }
 
-/// Leaves the history of a state. What only that state has is kept, and its ids are not given out again.
+/// Abandons the backup history of the state backup `name`, and begins a new history. Data that only that backup has is
+/// kept, and its schema and producer ids are not given out again.
 async fn leave(backups: &Backups, bucket: &dyn Bucket, name: BackupName) -> Result<(), Rejection> {
     let left = match read::<StateObject>(bucket, state_key(backups.cluster.image().cluster_id, name)).await {
         Ok(object) => object.state,

@@ -20,15 +20,16 @@ use super::objects::Index;
 use super::report::{Report, time};
 use super::service::Backups;
 
-/// What the backup has of the coordinators that are about to be recovered.
+/// The backed-up groups of the `__consumer_offsets` partitions that are about to be recovered.
 pub struct LostOffsets {
-    /// Their groups, or why they are unknown. A bucket that fails does not hold up the recovery.
+    /// The groups in the backup, or why they could not be read. A failing bucket does not block the recovery.
     groups: Result<Vec<SavedGroup>, String>,
     read_at: i64,
 }
 
 impl LostOffsets {
-    /// Reads the groups that these partitions coordinate. Once the partitions have leaders, the next backup replaces them.
+    /// Reads from the backup the groups that these partitions coordinate. Call it before the recovery: once the
+    /// partitions have leaders, the next backup replaces these groups.
     pub async fn read(backups: &Backups, partitions: &[PartitionId]) -> Self {
         let groups = match timeout(COORDINATOR_WAIT, saved_groups(backups, partitions)).await {
             Ok(groups) => groups.map_err(|error| error.to_string()),
@@ -37,7 +38,8 @@ impl LostOffsets {
         Self { groups, read_at: backups.cluster.clock().wall.0 }
     }
 
-    /// Commits the offsets that the groups lack. Health keeps a finding about those that do not get them.
+    /// Commits the backed-up offsets that the recovered groups lack. Groups for which that fails are reported in a
+    /// lasting health finding.
     pub async fn put_back(self, backups: &Backups) {
         let left: Vec<String> = match self.groups {
             Ok(groups) => {
@@ -82,7 +84,8 @@ async fn saved_groups(backups: &Backups, partitions: &[PartitionId]) -> Result<V
     Ok(coordinators.flat_map(|(_, coordinator)| coordinator.groups).collect())
 }
 
-/// Returns `None` if the group may still lack offsets. Those that it has stay: they may be newer than the backup.
+/// Commits a group's backed-up offsets for the partitions in which it has none. Existing offsets stay, because they may
+/// be newer than the backup. Returns `None` if the group may still lack offsets.
 async fn commit_missing(backups: &Backups, group: SavedGroup) -> Option<()> {
     if group.share_origin.is_some() {
         return None;

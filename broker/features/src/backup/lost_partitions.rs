@@ -15,7 +15,8 @@ use super::limits::RESTORE_REQUESTS;
 use super::{Rejection, Restore, bucket_failed};
 
 impl Restore {
-    /// Returns how far the bucket has each partition of a topic, if it can take the partition's place.
+    /// Returns the end offset of the backup of each partition of a topic. Partitions that cannot be restored in place
+    /// are left out.
     pub async fn ends(&self, name: &str) -> Result<Vec<BackedUpEnd>, Rejection> {
         let image = self.backups.cluster.image();
         let topic = image.topic(name).ok_or_else(no_topic)?;
@@ -29,7 +30,8 @@ impl Restore {
         Ok(ends)
     }
 
-    /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
+    /// Stores the restore plan of a partition in the bucket. Returns the controller request that makes the replica
+    /// `raft_id` carry out the plan.
     pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<requests::Restore, Rejection> {
         let image = self.backups.cluster.image();
         self.wait_for_own_folder().await?;
@@ -49,7 +51,8 @@ impl Restore {
         Ok(requests::Restore(Box::new(step), Arc::clone(self.backups.cluster.node().static_config())))
     }
 
-    /// A folder that is not mounted must not pass for a bucket without a backup.
+    /// Fails if the bucket lacks this cluster's `owner` object, so that an unmounted folder is not mistaken for a
+    /// bucket without a backup.
     async fn check_folder_exists(&self) -> Result<(), Rejection> {
         if read_owner(&*self.bucket, self.backups.cluster.image().cluster_id).await.map_err(bucket_failed)?.is_some() {
             return Ok(());

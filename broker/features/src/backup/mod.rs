@@ -58,23 +58,24 @@ pub use self::service::{BackupStatus, Backups};
 pub use self::trim::back_up_before_trim;
 pub use self::writer::back_up;
 
-/// The client of a restore's changes in the audit log.
+/// The client id under which the audit log records the changes of a restore.
 const AUDIT_CLIENT: &str = "restore";
 
 /// One request of `highwater restore` or `highwater backup`.
 pub struct Restore {
     backups: Arc<Backups>,
     bucket: Arc<dyn Bucket>,
-    /// Whether it only reports what it would do.
+    /// Whether the request only reports what it would do.
     is_dry_run: bool,
-    /// Which backup it takes.
+    /// The time and history of the backup to restore.
     pub point: RestorePoint,
-    /// Whether a topic comes without its schemas.
+    /// Whether a topic is restored without its schemas.
     pub skips_schemas: bool,
 }
 
 impl Restore {
-    /// Finds the bucket. `url` is where the operator expects the backup, or empty.
+    /// Prepares a request on the cluster's bucket. `url` is where the operator expects the backup, or empty. Fails if
+    /// the cluster has no usable bucket, or another one than `url`.
     pub fn new(backups: &Arc<Backups>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
         let url = url.trim().trim_end_matches('/');
         let expected = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
@@ -96,7 +97,8 @@ impl Restore {
         })
     }
 
-    /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
+    /// Takes the lock that serializes restores on this node, and then waits until this node's metadata image has all
+    /// changes committed so far.
     async fn lock_restores(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
         let lock = self.backups.lock.lock().await;
         ask_controller(&self.backups.cluster, requests::no_change()).await?;
@@ -127,7 +129,8 @@ impl Restore {
         Ok(())
     }
 
-    /// Fails if the bucket was emptied. The nodes notice that only at their next look, and no waiting cures it.
+    /// Fails if the bucket has lost this cluster's `owner` object, for example because it was emptied. The nodes notice
+    /// that only at their next check, and waiting does not fix it.
     async fn check_owner_exists(&self) -> Result<(), Rejection> {
         let image = self.backups.cluster.image();
         let url = self.bucket.url();
@@ -144,7 +147,7 @@ impl Restore {
     }
 }
 
-/// Has the controller make a step. Afterwards this node's image has it.
+/// Asks the controller to apply one step of a restore. Completes once this node's metadata image includes the step.
 pub async fn make_step(backups: &Backups, step: Step) -> Result<(), Rejection> {
     change_cluster(backups, requests::Restore(Box::new(step), Arc::clone(backups.cluster.node().static_config())))
         .await?;
@@ -152,7 +155,7 @@ pub async fn make_step(backups: &Backups, step: Step) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Has the controller make a change, which the audit log records.
+/// Sends a change to the controller, and records it in the audit log.
 async fn change_cluster(
     backups: &Backups,
     request: impl TypedRequest<Request, Reply = Result<(), Rejection>>,
@@ -195,7 +198,7 @@ fn bucket_failed(error: BucketError) -> Rejection {
     Rejection::new(ErrorCode::KafkaStorageError, error.to_string())
 }
 
-/// Runs work whose time grows with the whole state of a cluster.
+/// Runs `work` on a blocking thread. Use it for work whose time grows with the size of the cluster's state.
 async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     tokio::task::spawn_blocking(work).await.expect("work on a backup must not panic")
 }

@@ -20,30 +20,32 @@ use uuid::Uuid;
 use super::times::{Reaches, SavedReach};
 use super::{Report, compute};
 
-/// The state of a cluster.
+/// The bucket object with a backup of a cluster's state: its topics, settings, ACLs, quotas, schemas and subscriptions.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct StateObject {
     #[prost(int64, tag = "1")]
     pub(super) saved_at: i64,
-    /// `remote.backup.ms`
+    /// The value of `remote.backup.ms` at the time of the backup.
     #[prost(int64, tag = "2")]
     pub(super) interval_ms: i64,
     #[prost(message, required, tag = "3")]
     pub(super) state: SavedState,
-    /// The ids of the topics with a partition whose backup was overdue. Its manifest cannot tell that from being idle.
+    /// The ids of the topics with a partition whose backup was overdue. A manifest alone does not show whether its
+    /// partition is overdue or just idle.
     #[prost(bytes = "vec", repeated, tag = "4")]
     pub(super) overdue: Vec<Vec<u8>>,
-    /// `remote.delete.delay.ms`
+    /// The value of `remote.delete.delay.ms` at the time of the backup.
     #[prost(int64, tag = "5")]
     pub(super) delete_delay_ms: i64,
 }
 
-/// Says that a state was still current at some time. Only this object is overwritten.
+/// The bucket object that records when a state backup was last found to be current. Unlike the other backup objects, it
+/// is overwritten.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Heartbeat {
     #[prost(int64, tag = "1")]
     pub(super) saved_at: i64,
-    /// The name of that state.
+    /// The name of the state backup that was current at `saved_at`.
     #[prost(string, tag = "2")]
     pub(super) state: String,
     #[prost(message, repeated, tag = "3")]
@@ -53,44 +55,47 @@ pub(super) struct Heartbeat {
     pub(super) replaced: Option<SavedGarbage>,
 }
 
-/// The groups of a cluster.
+/// The bucket object with a backup of the offsets of a cluster's groups.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct GroupsObject {
-    /// One for each partition of `__consumer_offsets`.
+    /// The groups of each coordinator, in the order of the partitions of `__consumer_offsets`.
     #[prost(message, repeated, tag = "1")]
     pub(super) coordinators: Vec<Coordinator>,
-    /// The run of the restore into this cluster, or 0. What was saved before a restore is worthless after it.
+    /// The id of the restore run into this cluster, or 0 if there was none. Groups that were saved before a restore are
+    /// invalid after it.
     #[prost(fixed64, tag = "2")]
     pub(super) run: u64,
 }
 
-/// The groups of one coordinator.
+/// The backed-up groups of one group coordinator.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Coordinator {
-    /// When it last answered; 0 if it never has.
+    /// When the coordinator last answered a backup's request, or 0 if it never has.
     #[prost(int64, tag = "1")]
     pub(super) saved_at: i64,
     #[prost(message, repeated, tag = "2")]
     pub(super) groups: Vec<SavedGroup>,
-    /// Whether it has answered. Its groups are then the same until the next backup of the groups.
+    /// Whether the coordinator answered for this backup. If so, its groups were unchanged until the next backup of the
+    /// groups.
     #[prost(bool, tag = "3")]
     pub(super) is_current: bool,
 }
 
-/// All that a restore does after its first step. A second attempt continues with this, even if the backup has changed since.
+/// Everything that a cluster restore does after its first step, as stored in the bucket. A second attempt continues
+/// with this script, even if the backup has changed since.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Script {
     #[prost(message, repeated, tag = "1")]
     pub(super) steps: Vec<Step>,
-    /// Their offsets are within the restored partitions.
+    /// The groups to restore, with their offsets clamped to the restored partitions.
     #[prost(message, repeated, tag = "2")]
     pub(super) groups: Vec<SavedGroup>,
     #[prost(message, required, tag = "3")]
     pub(super) report: Report,
-    /// The time of the other cluster's newest backup.
+    /// The time of the source cluster's newest backup.
     #[prost(int64, tag = "4")]
     pub(super) saved_at: i64,
-    /// The [`RestorePoint`].
+    /// The time of the [`RestorePoint`] that is being restored, if one was given.
     #[prost(int64, optional, tag = "5")]
     pub(super) at_ms: Option<i64>,
     #[prost(uint32, optional, tag = "6")]
@@ -117,7 +122,8 @@ impl Index {
         Ok(index)
     }
 
-    /// Reads a state. Its `saved_at` is the last time at which it is known to have been current.
+    /// Reads the state backup at a restore point, if there is one. Its `saved_at` is the last time at which it is known
+    /// to have been current.
     pub(super) async fn state(
         &self,
         bucket: &dyn Bucket,
@@ -136,7 +142,7 @@ impl Index {
         Ok(Some(state))
     }
 
-    /// Returns how far each partition was at the last backup.
+    /// Returns the backup progress of each partition, as the cluster's last backup heartbeat has recorded it.
     pub(super) async fn reaches(&self, bucket: &dyn Bucket) -> Result<Reaches, BucketError> {
         let mut reaches = Reaches::default();
         reaches.add_saved(&self.heartbeat(bucket).await?.reaches);
@@ -159,7 +165,8 @@ impl Index {
         read(bucket, groups_key(self.cluster_id, name)).await.map(Some)
     }
 
-    /// Returns the first whole second from which on no backup has been deleted, by a cluster that ran until `swept_at`.
+    /// Returns the earliest time, rounded up to a second, since which no backup has been deleted. `swept_at` is the
+    /// last time at which a cluster may have deleted old backups.
     pub(super) fn earliest_ms(&self, newest: &StateObject, swept_at: i64) -> i64 {
         let times = self.states.iter().filter(|name| !name.is_reused()).map(|name| name.time_ms);
         let first = times.min().unwrap_or(newest.saved_at);
@@ -187,23 +194,25 @@ impl GroupsObject {
 }
 
 impl StateObject {
-    /// Returns the time before which a part of the backup counts as older than the rest.
+    /// Returns the time before which another part of the backup, such as the offsets of groups, counts as outdated
+    /// compared with this state.
     pub(super) fn old_ms(&self) -> i64 {
         self.saved_at.saturating_sub(overdue_ms(self.interval_ms))
     }
 
-    /// Whether its cluster has missed no backup so far.
+    /// Whether this backup is so recent that its cluster has not missed a backup since, and so may still be running.
     pub(super) fn is_recent(&self, now_ms: i64) -> bool {
         now_ms.saturating_sub(self.saved_at) < overdue_ms(self.interval_ms)
     }
 }
 
-/// Returns the age from which on a part of a backup should have been written again.
+/// Returns the age at which a backup that is written every `interval_ms` counts as overdue.
 pub(super) fn overdue_ms(interval_ms: i64) -> i64 {
     interval_ms.saturating_mul(2).saturating_add(5000)
 }
 
-/// Rounds a time up. It is printed to the second, and a restore of the printed time has to find its backup.
+/// Rounds a time up to a whole second. Times are printed to the second, and a restore of the printed time has to find
+/// its backup.
 pub(super) fn next_second(ms: i64) -> i64 {
     ms.saturating_add(999) / 1000 * 1000
 }
@@ -238,7 +247,7 @@ pub(super) async fn read<M: Message + Default + 'static>(bucket: &dyn Bucket, ke
     compute(move || unseal(&key, bytes)).await
 }
 
-/// Writes an object, and hands it back.
+/// Encodes an object and writes it to the bucket. Returns the object, so that the caller can keep using it.
 pub(super) async fn write<M: Message + 'static>(bucket: &dyn Bucket, key: &str, object: M) -> Result<M, BucketError> {
     let (bytes, object) = compute(move || (seal(&object), object)).await;
     bucket.put(key, bytes).await.map(|()| object)

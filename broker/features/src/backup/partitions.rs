@@ -20,17 +20,19 @@ use super::limits::{RESTORE_REQUESTS, SEARCHED_MANIFESTS, SEARCHED_MANIFESTS_EAC
 use super::report::{Report, ReportedTopic};
 use super::{Rejection, Restore, bucket_failed};
 
-/// Where the records of a topic are.
+/// Where in the bucket a restore finds the records of a topic.
 pub(super) struct TopicSource {
-    /// The clusters whose folders may have them. The first one that does counts.
+    /// The clusters whose folders may have the topic's records. For each partition, the first cluster that has a backup
+    /// is used.
     pub(super) cluster_ids: Vec<Uuid>,
     pub(super) topic_id: Uuid,
-    /// The share groups that come back with it. Their offsets are sorted by partition.
+    /// The share groups that are restored with the topic. Their offsets are sorted by partition.
     pub(super) queues: Vec<SavedGroup>,
 }
 
 impl TopicSource {
-    /// Returns the queues of a partition that comes back with the offsets below `end`.
+    /// Returns the state of each share group in one partition, limited to the restored offsets, which are those below
+    /// `end`.
     fn queues_of(&self, partition: i32, end: i64) -> Vec<SavedGroup> {
         let mut queues = Vec::new();
         for group in &self.queues {
@@ -48,14 +50,16 @@ impl TopicSource {
     }
 }
 
-/// What the bucket has of each partition of some topics, by the ids that they get.
+/// The backups that a restore has found for each partition of its topics, by the ids that the restored topics get.
 pub(super) struct Survey(BTreeMap<Uuid, Vec<Option<PartitionBackup>>>);
 
-/// What the bucket has of a partition. Its plan is not kept, because all plans together may be large.
+/// A summary of the backup of one partition. The restore plan itself is not kept, because all plans together may be
+/// large.
 pub(super) struct PartitionBackup {
     beginning: Beginning,
     pub(super) offsets: Range<i64>,
     pub(super) saved_at: i64,
+    /// The time until which the partition is known to have had no records beyond this backup. See
     /// [`RestorePlan::confirmed_until`].
     pub(super) confirmed_until: Option<i64>,
     bytes: u64,
@@ -63,24 +67,25 @@ pub(super) struct PartitionBackup {
     /// Whether retention deletes some of its records right after the restore.
     expires: bool,
     completeness: Completeness,
-    /// Whether it could not be pinned.
+    /// Whether the backup could not be pinned, so that its own cluster may delete its objects.
     lacks_pin: bool,
     cuts_transaction: bool,
     earlier: Option<EarlierBackup>,
 }
 
-/// How much of a partition a plan has.
+/// How much of a partition's records a restore plan covers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Completeness {
-    /// All records up to its time.
+    /// The plan covers all records up to the time of its backup.
     Whole,
-    /// Only the tiered records, or only those with which the partition was restored.
+    /// The plan covers only the tiered records, or only the records with which the partition was last restored.
     Part,
     Nothing,
 }
 
 impl Restore {
-    /// Finds the plans of all partitions, and saves them unless this is a dry run. `image` has the topics as they will be.
+    /// Finds the restore plans of all partitions of these topics, and saves them unless this is a dry run. `image` has
+    /// the topics as they will be after the restore.
     pub(super) async fn survey(
         &self,
         topics: &[(TopicSource, &SavedTopic)],
@@ -171,7 +176,7 @@ impl Restore {
         }))
     }
 
-    /// Returns the plan of a partition, and the folder in which it was found.
+    /// Returns the restore plan of a partition, with the contents of the bucket folder in which it was found.
     async fn plan(&self, source: &TopicSource, partition: i32) -> Result<Option<(Contents, RestorePlan)>, BucketError> {
         let mut point = self.point;
         for &cluster_id in &source.cluster_ids {
@@ -186,7 +191,8 @@ impl Restore {
         Ok(None)
     }
 
-    /// Returns whether that was possible. The keys of this cluster may only read the folder of the other one.
+    /// Pins the backup of a restore plan, so that its own cluster does not delete it. Returns whether that was
+    /// possible: this cluster's credentials may have only read access to the other cluster's folder.
     async fn pin(&self, plan: &RestorePlan, source: &TopicSource, target: Folder) -> Result<bool, BucketError> {
         let keeps_id = source.topic_id == target.topic_id;
         let holder = if keeps_id { Holder::Cluster(target.cluster_id) } else { Holder::Topic(target.topic_id) };
@@ -198,12 +204,12 @@ impl Restore {
 }
 
 impl Survey {
-    /// Whether the bucket has no partition at all.
+    /// Whether the bucket has no backup of any of the partitions.
     pub(super) fn is_empty(&self) -> bool {
         self.0.values().flatten().all(Option::is_none)
     }
 
-    /// Returns the partitions whose records go onto the disks, each with their length.
+    /// Returns the partitions whose records have to be downloaded to the nodes' disks, each with its size in bytes.
     pub(super) fn downloads(&self) -> Vec<(PartitionId, u64)> {
         let mut downloads = Vec::new();
         for (topic_id, partitions) in &self.0 {
@@ -218,13 +224,14 @@ impl Survey {
         downloads
     }
 
-    /// Returns where the partitions of a topic begin.
+    /// Returns where the local log of each restored partition of a topic begins.
     pub(super) fn beginnings(&self, topic_id: Uuid) -> Vec<Beginning> {
         let partitions = self.0.get(&topic_id).into_iter().flatten();
         partitions.map(|backup| backup.as_ref().map(|backup| backup.beginning).unwrap_or_default()).collect()
     }
 
-    /// Returns the nearest offset that a restored partition has, or its end. A consumer would reset at any other, and might skip.
+    /// Clamps a group's offset to the offset range of a restored partition, including its end. At any other offset, a
+    /// consumer would reset its position and might skip records. Returns `None` if the partition is not restored.
     pub(super) fn clamp(&self, topic_id: Uuid, partition: i32, offset: i64) -> Option<i64> {
         let partitions = self.0.get(&topic_id)?;
         match partitions.get(usize::try_from(partition).ok()?)? {
@@ -233,12 +240,12 @@ impl Survey {
         }
     }
 
-    /// Returns the number of partitions with which a topic comes back.
+    /// Returns the number of partitions that a restored topic has.
     pub(super) fn partition_count(&self, topic_id: Uuid) -> Option<i32> {
         i32::try_from(self.0.get(&topic_id)?.len()).ok()
     }
 
-    /// Adds the topics to a report, and what they lack.
+    /// Adds the restored topics to a report, with warnings about the records that they lack.
     pub(super) fn report(&self, cluster_id: Uuid, topics: &[SavedTopic], report: &mut Report) {
         for topic in topics {
             report.topics.push(ReportedTopic {
@@ -307,7 +314,8 @@ impl Survey {
         topics.iter().filter_map(|topic| self.name(topic, is_true)).collect()
     }
 
-    /// Names the partitions of a topic that something is true of, if there are any.
+    /// Formats the partitions of a topic for which `is_true` holds, as the topic's name followed by their numbers
+    /// unless all match. Returns `None` if none matches.
     fn name(&self, topic: &SavedTopic, is_true: impl Fn(Option<&PartitionBackup>) -> bool) -> Option<String> {
         let partitions = &self.0[&topic.uuid()];
         let mut numbers: Vec<i32> = Vec::new();
@@ -326,7 +334,8 @@ impl Survey {
         }
     }
 
-    /// Names the times at which a topic had records that it lacks now.
+    /// Returns report lines with the times of earlier backups that have records of a topic which the chosen backup
+    /// lacks.
     fn earlier(&self, topic: &SavedTopic) -> Vec<String> {
         let partitions = (0..).zip(&self.0[&topic.uuid()]);
         let backups =
@@ -334,7 +343,7 @@ impl Survey {
         earlier_records::describe(&topic.name, backups.collect())
     }
 
-    /// Names the offsets of a topic whose objects are gone.
+    /// Returns a report line for each offset range of a topic whose objects are missing from the bucket.
     fn missing(&self, topic: &SavedTopic) -> Vec<String> {
         let mut holes = Vec::new();
         for (partition, backup) in self.0[&topic.uuid()].iter().enumerate() {

@@ -19,7 +19,8 @@ use super::partitions::{Survey, TopicSource};
 use super::report::Report;
 use super::{Rejection, Restore, change_cluster};
 
-/// A last backup that is further from the deletion than this is from an earlier attempt.
+/// The longest time between a topic's last backup and its deletion. A backup that is further away belongs to an earlier
+/// attempt to delete the topic.
 const LAST_BACKUP_AGE_MS: u64 = 120_000;
 
 /// Where the groups of a restored topic continue. The default is that of a topic without groups.
@@ -27,12 +28,12 @@ const LAST_BACKUP_AGE_MS: u64 = 120_000;
 pub(super) struct Positions {
     consumers: Vec<SavedGroup>,
     pub(super) queues: Vec<SavedGroup>,
-    /// The subscriptions that know each record that they have pushed.
+    /// The push subscriptions whose saved state shows exactly which records they have pushed, so that they repeat none.
     exact_subscriptions: BTreeSet<String>,
 }
 
 impl Restore {
-    /// Reads the last backup of a deleted topic, if it has got one.
+    /// Reads the last backup that was made when a topic was deleted. Returns an empty object if there is none.
     pub(super) async fn last_backup(
         &self,
         source: &TopicSource,
@@ -49,7 +50,8 @@ impl Restore {
         Ok(LastBackupObject::default())
     }
 
-    /// Returns the positions at the deletion of a topic, or else those of the backup before it. `new` takes its place.
+    /// Returns the positions that groups had when a topic was deleted, for the topic `new` that replaces it. If the
+    /// last backup lacks some groups, their positions come from the regular backup before the deletion.
     pub(super) async fn positions(
         &self,
         source: &TopicSource,
@@ -106,8 +108,9 @@ impl Restore {
         Ok(Vec::new())
     }
 
-    /// Sets the offsets of consumers, and pauses the subscriptions that might repeat records. Both come before the topic exists, or a
-    /// consumer would learn that it has no offset. Queues need their topic, so the leaders of its partitions set them.
+    /// Sets the offsets of consumer groups, and pauses the subscriptions that might repeat records. Both happen before
+    /// the restored topic exists, or a consumer would find that it has no offset. Share groups need their topic, so the
+    /// leaders of its partitions restore them later.
     pub(super) async fn prepare_readers(
         &self,
         positions: Positions,
@@ -158,7 +161,8 @@ fn subscriptions_of(image: &Image, topic: &str) -> Vec<Subscription> {
         .collect()
 }
 
-/// Returns the queues of a subscription in all partitions. One that has not begun knows its start only by the old id of the topic.
+/// Returns a subscription's share group with a position in every partition of the restored topic `new`. Partitions
+/// without a saved position in `begun` get the subscription's start offset, which is stored under the topic's `old_id`.
 fn with_starts(subscription: &Subscription, begun: Vec<SavedOffset>, old_id: Uuid, new: &SavedTopic) -> SavedGroup {
     let mut begun: BTreeMap<i32, SavedOffset> = begun.into_iter().map(|saved| (saved.partition, saved)).collect();
     let mut offsets = Vec::new();

@@ -9,19 +9,19 @@ use uuid::Uuid;
 
 use super::limits::RESTORE_SUBJECTS;
 
-/// What comes back, and what does not.
+/// The report of a restore or backup command: the topics that it covers, and warnings about what is missing.
 #[derive(Clone, PartialEq, Message)]
 pub struct Report {
     #[prost(message, repeated, tag = "1")]
     pub(super) topics: Vec<ReportedTopic>,
     #[prost(message, repeated, tag = "2")]
     warnings: Vec<Warning>,
-    /// The warnings about what clients will miss, which health keeps after the restore of a cluster.
+    /// The warnings about what clients will miss. `cluster health` keeps showing them after the restore of a cluster.
     #[prost(message, repeated, tag = "3")]
     pub(super) findings: Vec<KeptFinding>,
 }
 
-/// A topic that comes back, under the name that it gets.
+/// A topic in the report of a restore or backup command. A restored topic is listed under its new name.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ReportedTopic {
     #[prost(bytes = "vec", tag = "1")]
@@ -34,12 +34,12 @@ pub(super) struct ReportedTopic {
     pub(super) partitions: u32,
     #[prost(uint64, optional, tag = "5")]
     pub(super) bytes: Option<u64>,
-    /// When any of its partitions last uploaded something, or when it was deleted.
+    /// When any partition of the topic last uploaded something, or when the topic was deleted.
     #[prost(int64, optional, tag = "6")]
     pub(super) saved_at: Option<i64>,
     #[prost(bool, tag = "7")]
     pub(super) is_deleted: bool,
-    /// Of a deleted topic: the earliest time that can be restored.
+    /// The earliest time to which a deleted topic can be restored. It is `None` for other topics.
     #[prost(int64, optional, tag = "8")]
     pub(super) earliest: Option<i64>,
 }
@@ -60,7 +60,7 @@ impl Report {
         self.warnings.push(Warning { kind: kind.to_owned(), message: message.into(), subjects: Vec::new() });
     }
 
-    /// Adds a warning if it is about anything.
+    /// Adds a warning that lists `subjects`, such as topics or groups. Does nothing if there are none.
     pub(super) fn warn_about(&mut self, kind: &str, message: &str, subjects: impl IntoIterator<Item = String>) {
         let mut all = subjects.into_iter();
         let mut subjects: Vec<String> =
@@ -74,7 +74,8 @@ impl Report {
         }
     }
 
-    /// Adds a warning that health keeps until it is dismissed, if it is about anything.
+    /// Adds a warning that lists `subjects`, and that `cluster health` shows until it is dismissed. Does nothing if
+    /// there are no subjects.
     pub(super) fn warn_until_dismissed(
         &mut self,
         kind: &str,
@@ -88,7 +89,8 @@ impl Report {
         self.warn_about(kind, message, subjects);
     }
 
-    /// Adds a warning that health keeps until the cluster has these things again. Each has its name, and how it is shown.
+    /// Adds a warning about missing resources of the kind `holding`, which `cluster health` shows until the cluster has
+    /// them again. `things` yields the name and the display text of each resource.
     pub(super) fn warn_until_back(
         &mut self,
         kind: &str,
@@ -104,7 +106,7 @@ impl Report {
         self.warn_about(kind, message, subjects);
     }
 
-    /// Returns the fields of a response.
+    /// Converts the report into the topics and warnings of a response.
     pub fn into_fields(self) -> (Vec<BackedUpTopic>, Vec<RestoreWarning>) {
         let topics = self.topics.into_iter().map(|topic| BackedUpTopic {
             cluster_id: Uuid::from_slice(&topic.cluster_id).unwrap_or_default(),

@@ -11,7 +11,8 @@ use super::limits::MEMBER_CHECK_TIME;
 use super::report::Report;
 
 impl Restore {
-    /// Names the restored offsets too, because the next commit of a member overwrites them.
+    /// Warns of restored consumer groups that have running members. The warning lists the restored offsets, because a
+    /// member's next commit overwrites them.
     pub(super) async fn report_running_members(&self, groups: &[SavedGroup], report: &mut Report) {
         if groups.is_empty() || self.backups.cluster.image().topic(OFFSETS_TOPIC).is_none() {
             return;
@@ -38,7 +39,7 @@ impl Restore {
         report.warn_about("running_members", &message, offsets);
     }
 
-    /// Returns `None` unless all coordinators answer.
+    /// Returns the ids of the groups that have members, or `None` unless all coordinators answer.
     async fn groups_with_members(&self) -> Option<BTreeSet<String>> {
         let client = self.backups.cluster.own_client().await.ok()?;
         let mut listed = client.admin().list_live_groups(MEMBER_CHECK_TIME).await.ok()?;

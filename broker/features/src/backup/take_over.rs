@@ -21,7 +21,8 @@ use super::report::{Report, time};
 use super::{Rejection, Restore, bucket_failed, change_cluster, invalid};
 
 impl Restore {
-    /// Completes once this node has seen the new owners in the bucket.
+    /// Makes this cluster the owner of its own bucket folder, and of the folders of the clusters that it was restored
+    /// from. Completes once this node has seen the new owners in the bucket.
     pub async fn take_over(&self) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         let image = self.backups.cluster.image();
@@ -58,7 +59,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Leaders hold these, too, but this cluster may lack some of the partitions.
+    /// Puts a hold on each of these backups, so that they are kept as a backup history. Partition leaders do that too,
+    /// but this cluster may lack some of the partitions.
     async fn hold_all(&self, backups: Vec<NewerBackup>) -> Result<(), BucketError> {
         let mut holds = Vec::new();
         for NewerBackup { folder, name, .. } in backups {
@@ -67,7 +69,8 @@ impl Restore {
         stream::iter(holds).buffered(RESTORE_REQUESTS).try_collect().await
     }
 
-    /// Waits until this node sees that the cluster owns its own folder, and those of its origins.
+    /// Waits until this node sees that the cluster owns its own bucket folder, and the folders of the clusters that it
+    /// was restored from.
     async fn wait_for_all_folders(&self) -> Result<(), Rejection> {
         let deadline = Instant::now() + RESTORE_RETRY_TIME;
         loop {
@@ -84,7 +87,8 @@ impl Restore {
         }
     }
 
-    /// A lost cluster that comes back must not take its folder from the one that has replaced it.
+    /// Fails if another cluster has taken over from this one and may still be running. A lost cluster that comes back
+    /// must not take its folder from its replacement.
     async fn check_successor_has_stopped(&self, own_id: Uuid) -> Result<(), Rejection> {
         let Some(successor) = self.successor(own_id).await.map_err(bucket_failed)? else { return Ok(()) };
         match newest_state(&*self.bucket, successor).await.map_err(bucket_failed)? {
@@ -98,7 +102,8 @@ impl Restore {
         }
     }
 
-    /// Keeps the folders that another cluster had taken over. Its backups name tiered records there, which this one may lack.
+    /// Pins the bucket folders that another cluster had taken over before this take-over. That cluster's backups
+    /// reference tiered records there, which this cluster may lack.
     async fn pin_for_earlier_successors(&self, image: &Image) -> Result<(), BucketError> {
         for &origin in image.bucket.origins.iter().chain([&image.cluster_id]) {
             if let Some(other) = self.successor(origin).await?
@@ -112,7 +117,8 @@ impl Restore {
         Ok(())
     }
 
-    /// Begins a history above all in this cluster's folder. An old copy of the disks may not know them all.
+    /// Begins a backup history with a higher number than any in this cluster's bucket folder. The bucket is listed,
+    /// because a cluster on an old copy of the disks may not know all histories.
     async fn begin_history(&self, image: &Image) -> Result<(), Rejection> {
         let index = Index::list(&*self.bucket, image.cluster_id).await.map_err(bucket_failed)?;
         let highest = index.states.last().map_or(0, |name| name.history).max(image.bucket.history.number);

@@ -15,19 +15,19 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{TASK_CHECKS, TASK_PARTITIONS, TASK_PATIENCE};
 
-/// By partition. One that is not done has an obstacle.
+/// The results of a backup task, by partition. The report of each unfinished partition has the reason in `obstacle`.
 pub(super) type Reports = BTreeMap<PartitionId, TaskReport>;
 
-/// A task, and how long to wait for it.
+/// A backup task for the leaders of partitions, and how long to wait for it.
 #[derive(Clone, Copy)]
 pub(super) struct Task {
-    /// A leader that has finished the task with this id in its present term does not do it again.
+    /// The id of the task. A leader that has finished this task in its current term does not run it again.
     pub(super) id: u64,
     pub(super) kind: TaskKind,
-    /// How long a partition may make no progress.
+    /// How long to wait for a partition that makes no progress.
     pub(super) patience: Duration,
     pub(super) deadline: Option<Instant>,
-    /// The node to ask in place of the leaders.
+    /// The node that runs the task, or `None` for the leader of each partition.
     pub(super) node_id: Option<i32>,
 }
 
@@ -36,7 +36,8 @@ impl Task {
         Self { id: random(), kind, patience: TASK_PATIENCE, deadline: None, node_id: None }
     }
 
-    /// Returns once each partition is done, or has run out of time. Those that are deleted meanwhile are left out.
+    /// Runs the task for these partitions, and returns their reports once each is done or has timed out. Partitions
+    /// that are deleted meanwhile are left out.
     pub(super) async fn run(self, cluster: &Cluster, partitions: Vec<TaskReport>) -> Reports {
         let mut reports = Reports::new();
         let mut stuck_since: BTreeMap<PartitionId, Instant> = BTreeMap::new();
@@ -109,12 +110,12 @@ pub(super) async fn ask(cluster: &Cluster, node_id: i32, request: TaskRequest) -
     timeout(USAGE_WAIT, reply).await.ok()?.ok()
 }
 
-/// Returns the partitions of a topic, as a task takes them.
+/// Returns an empty task report for each partition of a topic, as the input of a backup task.
 pub(super) fn partitions_of(topic: &Topic) -> Vec<TaskReport> {
     topic.partitions.iter().map(|partition| TaskReport::new((topic.id, partition.index))).collect()
 }
 
-/// Returns the partitions of all topics except internal ones, as a task takes them.
+/// Returns an empty task report for each partition of all topics except internal ones, as the input of a backup task.
 pub(super) fn all_partitions(image: &Image) -> Vec<TaskReport> {
     let mut partitions = Vec::new();
     for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {

@@ -17,11 +17,11 @@ use super::partitions::{PartitionBackup, Survey, TopicSource};
 use super::report::{Report, time};
 use super::tasks::Reports;
 
-/// How far the backups of partitions were, as their leaders have said.
+/// The backup progress of each partition, as its leader has reported it.
 #[derive(Clone, Default)]
 pub(super) struct Reaches(pub(super) BTreeMap<PartitionId, Reach>);
 
-/// How far the backup of one partition was, as stored in the bucket. Fields may be added, but never changed or removed.
+/// The backup progress of one partition, as stored in the bucket. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SavedReach {
     #[prost(bytes = "vec", tag = "1")]
@@ -32,12 +32,12 @@ pub(super) struct SavedReach {
     reach: Reach,
 }
 
-/// What is known about a backup, beside its manifests.
+/// The information besides the manifests that shows up to which time a backup has all acknowledged records.
 pub(super) struct Evidence<'a> {
     pub(super) reaches: Reaches,
-    /// The last state of its cluster.
+    /// The last state backup of the cluster that wrote the backup.
     pub(super) state: Option<&'a StateObject>,
-    /// The time that is asked for, or at which the cluster or the topic has ended.
+    /// The requested restore time, or the time at which the cluster stopped or the topic was deleted.
     pub(super) at_ms: i64,
 }
 
@@ -62,7 +62,8 @@ impl Reaches {
 }
 
 impl Evidence<'_> {
-    /// Names the partitions that are far behind the others, and says before which time those others have everything.
+    /// Warns of partitions whose backups are much older than the rest, and reports the time before which the other
+    /// partitions have all acknowledged records.
     pub(super) fn report(&self, survey: &Survey, topics: &[(TopicSource, &SavedTopic)], report: &mut Report) {
         let old_ms = self.state.map_or(0, |state| self.at_ms.min(state.saved_at).saturating_sub(usual_age_ms(state)));
         let mut complete_ms = None;
@@ -123,7 +124,8 @@ impl Evidence<'_> {
     }
 }
 
-/// Returns how much older than a state the backup of a partition may be without being overdue. That is checked once in an interval.
+/// Returns how much older than a state backup the backup of a partition may be without being overdue. It includes one
+/// more backup interval, because overdue partitions are detected only once per interval.
 fn usual_age_ms(state: &StateObject) -> i64 {
     overdue_ms(state.interval_ms).saturating_add(state.interval_ms)
 }

@@ -26,7 +26,7 @@ use super::tasks::{Task, partitions_of};
 use super::times::{Evidence, Reaches};
 use super::{Rejection, Restore, bucket_failed, change_cluster, compute, invalid, make_step};
 
-/// Most topics of the same name that an error lists.
+/// The maximum number of topics with the same name that an error lists.
 const LISTED_CANDIDATES: usize = 10;
 
 /// The topic that a restore has decided to create.
@@ -40,8 +40,8 @@ struct NewTopic {
 }
 
 impl Restore {
-    /// Restores the topic that has a name, or else an id. An empty new name is the old one. When this returns, its partitions are still at
-    /// work.
+    /// Restores one topic, found by its name or else by its id, as `new_name`. An empty `new_name` keeps the old name.
+    /// When this returns, the partitions may still be fetching their records.
     pub async fn topic(&self, cluster_id: Uuid, (name, id): (&str, Uuid), new_name: &str) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         let image = self.backups.cluster.image();
@@ -103,7 +103,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Plans the partitions of a topic, and creates it unless this is a dry run. `old_name` is what the operator has called it.
+    /// Plans the restore of a topic's partitions, and creates the topic unless this is a dry run. `old_name` is the
+    /// name by which the operator has selected the topic.
     async fn bring_back(&self, new: NewTopic, old_name: &str, report: &mut Report) -> Result<(), Rejection> {
         let NewTopic { mut topic, mut source, schemas, deleted_at, undoes_deletion } = new;
         let image = self.backups.cluster.image();
@@ -154,7 +155,8 @@ impl Restore {
         make_step(&self.backups, Step::topic(topic)).await
     }
 
-    /// Has the leaders of a topic that still exists check its backup. A manifest that is gone would let an older one pass for the newest.
+    /// Makes the leaders of a source topic that still exists verify its backup, and returns their backup progress.
+    /// Otherwise, if the newest manifest were missing, an older one would be mistaken for the newest.
     async fn verify_source(&self, source: &TopicSource) -> Reaches {
         let image = self.backups.cluster.image();
         let mut reaches = Reaches::default();
@@ -170,7 +172,8 @@ impl Restore {
         reaches
     }
 
-    /// `newer` has what is known about the topic beyond the heartbeat of its cluster.
+    /// Reports up to which time the backup of a topic is complete. `newer` has backup progress that is more recent than
+    /// the backup heartbeat of the topic's cluster.
     async fn report_time(
         &self,
         survey: &Survey,
@@ -191,7 +194,8 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns the steps that bring the schemas of a topic along. Fails if its records would be decoded with other schemas.
+    /// Returns the controller steps that restore a topic's schemas with it. Fails if its records would be decoded with
+    /// other schemas.
     async fn schema_steps(
         &self,
         state: SavedState,
@@ -230,7 +234,8 @@ impl Restore {
         Ok(steps)
     }
 
-    /// Returns the state in which to look for a topic. This cluster needs none for the topics that it knows.
+    /// Returns the backed-up cluster state in which to look for the topic to restore. Returns `None` if this cluster's
+    /// own metadata is to be used instead.
     async fn state_for_topic(&self, cluster_id: Uuid, report: &mut Report) -> Result<Option<SavedState>, Rejection> {
         let is_own = cluster_id == self.backups.cluster.image().cluster_id;
         if is_own && self.point.is_newest() {
@@ -248,7 +253,8 @@ impl Restore {
         }
     }
 
-    /// Returns the deleted topics of a name, without the earlier ones that were restored already, or have nothing in the bucket.
+    /// Returns the deleted topics that had this name. Except for the last one deleted, topics that were already
+    /// restored or have nothing in the bucket are left out.
     async fn without_outdated(
         &self,
         mut deleted: Vec<TopicCandidate>,
@@ -272,7 +278,8 @@ impl Restore {
         Ok(left)
     }
 
-    /// Returns the topics that a name or an id may mean. At an earlier time, a name means the topic that had it then.
+    /// Returns the topics among which a restore looks up a name or an id. In a restore of an earlier time, a name means
+    /// the topic that had it then.
     fn candidates(&self, cluster_id: Uuid, state: Option<&SavedState>, name: &str) -> Vec<TopicCandidate> {
         let Some(state) = state else { return self.own_topics() };
         let mut candidates: Vec<TopicCandidate> = state.topics.iter().cloned().map(TopicCandidate::live).collect();
@@ -349,7 +356,8 @@ pub(super) fn choose(
     })
 }
 
-/// Returns the second half of the id of each topic that is restored from this backup. A second attempt finds the first one by it.
+/// Returns the second half of the id of any topic that is restored from the topic `source` at this restore point. A
+/// retried restore uses it to recognize the topic that the first attempt has created.
 fn mark_of(source: Uuid, point: RestorePoint) -> u64 {
     let (high, low) = source.as_u64_pair();
     let history = point.history.map_or(0, |number| u64::from(number) + 1);

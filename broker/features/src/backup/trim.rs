@@ -13,9 +13,10 @@ use super::report::{Report, ReportedTopic};
 use super::service::Backups;
 use super::tasks::{Task, partitions_of};
 
-/// Reports the topic with the time at which its backup was complete, or nothing if it gets no backups.
+/// Backs up a topic before it is trimmed. The report has the topic and the time at which its backup was complete, or is
+/// empty if the topic gets no backups.
 ///
-/// The cause of a failure may name the bucket, so the error has it only with `shows_cause`.
+/// The cause of a failure may name the bucket, so the error includes it only with `shows_cause`.
 pub async fn back_up_before_trim(backups: &Backups, name: &str, shows_cause: bool) -> Result<Report, Rejection> {
     let mut report = Report::default();
     let image = backups.cluster.image();

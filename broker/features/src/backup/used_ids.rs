@@ -7,11 +7,13 @@ use uuid::Uuid;
 use super::objects::{Index, StateObject, last_of_each_history, newest_state, read, state_key};
 use super::{Restore, compute};
 
-/// Each rehearsal skips above the one before it. Beyond this id, only chance keeps them apart, so that ids are left.
+/// The highest schema id of a related cluster that a restore skips past. Each test restore skips above the previous
+/// one, which would use up the ids without this limit. Beyond it, only chance keeps their ids apart.
 const HIGHEST_ID_OF_RELATIVES: i32 = 1 << 30;
 
 impl Restore {
-    /// Returns the highest ids in all histories of a cluster, and in the clusters that have a backup in common with it.
+    /// Returns the highest schema and producer ids in all backup histories of a cluster, and in the clusters that share
+    /// an ancestor backup with it.
     pub(super) async fn used_ids(
         &self,
         source: Uuid,

@@ -14,7 +14,7 @@ use super::tasks::{Reports, Task, all_partitions, name_of};
 use super::{Rejection, Restore, ask_controller, invalid, is_copy_disabled};
 
 impl Restore {
-    /// Carries out a task of this kind for the whole cluster, and reports what the bucket lacks afterwards.
+    /// Runs a backup or verification task on the whole cluster, and reports what the bucket still lacks afterwards.
     pub async fn verify(&self, kind: TaskKind) -> Result<Report, Rejection> {
         let backups = &self.backups;
         // Without a controller, the partitions can still be backed up. The report then names the rest.
@@ -51,7 +51,8 @@ impl Restore {
         Ok(report)
     }
 
-    /// Has all replicas upload the lost objects whose files they have, and updates the reports.
+    /// Makes all replicas upload the objects that are missing from the bucket, if they still have the files, and
+    /// updates `reports`.
     async fn upload_again(&self, image: &Image, reports: &mut Reports) {
         let backups = &self.backups;
         let harmed: Vec<TaskReport> = reports.values().filter(|report| !report.lost.is_empty()).cloned().collect();

@@ -36,22 +36,22 @@ const PAUSE_FACTOR: u32 = 10;
 /// Number of new producer ids that counts as a change of the state.
 const UNSAVED_PRODUCER_IDS: i64 = 1 << 24;
 
-/// The backups of one term in one bucket.
+/// Writes the backups of the cluster's state and groups to one bucket, during one term of the controller's leader.
 struct BackupWriter {
     lineage: Lineage,
     url: String,
     /// When the last complete backup began.
     completed_at: Option<Instant>,
-    /// The last state and the last groups that were written.
+    /// The last state backup that was written. `groups` is the last backup of the groups.
     state: Option<Written<StateObject>>,
     groups: Option<Written<GroupsObject>>,
-    /// The last image that had that state.
+    /// The last metadata image whose state is known to be backed up.
     image: Option<Arc<Image>>,
-    /// [`StateObject::overdue`], as of the last interval.
+    /// The value for [`StateObject::overdue`], as computed in the last backup interval.
     overdue: Vec<Vec<u8>>,
-    /// The last word of each partition's leader.
+    /// The backup progress that each partition's leader has last reported.
     reaches: Reaches,
-    /// How long the last state took to gather.
+    /// How long it took to gather the cluster state for the last backup.
     effort: Duration,
 }
 
@@ -60,16 +60,18 @@ struct Written<T> {
     object: T,
 }
 
-/// The last backup of a cluster that makes none any more. It is read only once.
+/// The cached time of the last backup, for a cluster that no longer makes backups. It is read from the bucket only
+/// once.
 #[derive(Clone, Copy)]
 enum LastBackup {
     NotRead,
-    /// There is none, or it could not be read.
+    /// The bucket has no backup, or it could not be read.
     Missing,
     SavedAt(i64),
 }
 
-/// Runs as long as the node does.
+/// Backs up the cluster's state and groups regularly while this node leads the controller. Runs as long as the node
+/// does.
 pub async fn back_up(backups: Arc<Backups>) {
     let mut writer: Option<BackupWriter> = None;
     let mut pause = BACKUP_CHECK;
@@ -121,8 +123,9 @@ pub async fn back_up(backups: Arc<Backups>) {
     }
 }
 
-/// Returns the pause that keeps backups from taking a whole processor. The effort includes any time for which the process was frozen, so
-/// without the limit of one interval, a stall of a minute would stop backups for ten.
+/// Returns the pause after a backup that keeps backups from using a whole CPU core. It is at most one `interval`,
+/// because `effort` includes any time for which the process was frozen: a stall of one minute would otherwise stop
+/// backups for ten.
 fn pause_after(effort: Duration, interval: Duration) -> Duration {
     interval.min(effort * PAUSE_FACTOR)
 }
@@ -134,7 +137,8 @@ fn are_backups_forgotten(backups: &Backups) -> bool {
     is_unset && node.controller().serving().is_some() && owned_bucket(backups).is_some()
 }
 
-/// Whether backups are on, and no node makes them. An operator then needs their time most.
+/// Whether backups are enabled, but no node makes them because the controller has no live leader. That is when an
+/// operator most needs the time of the last backup.
 fn lacks_controller(backups: &Backups) -> bool {
     let node = backups.cluster.node();
     node.remote_config().backup_ms.is_some() && node.controller_node().is_none_or(|node_id| !node.is_alive(node_id))
@@ -182,7 +186,8 @@ impl BackupWriter {
         }
     }
 
-    /// Writes what is due. If an operator waits for a backup, all is.
+    /// Writes the backups that are due, and reports the result to the open backup tasks. If an operator is waiting for
+    /// such a task, a full backup is due at once.
     async fn serve_tasks(
         &mut self,
         backups: &Backups,
@@ -322,7 +327,7 @@ impl BackupWriter {
         Ok(silent)
     }
 
-    /// Writes the state if it has changed. Returns the name under which the bucket has it.
+    /// Backs up the cluster state if it has changed. Returns the name of the backup that has the current state.
     async fn write_state(
         &mut self,
         backups: &Backups,
@@ -369,7 +374,7 @@ impl<T> Written<T> {
 }
 
 impl GroupsObject {
-    /// Whether both differ only in their times.
+    /// Whether two backups of groups are equal apart from their timestamps.
     fn has_groups_of(&self, other: &Self) -> bool {
         let mut pairs = self.coordinators.iter().zip(&other.coordinators);
         self.run == other.run
@@ -379,7 +384,8 @@ impl GroupsObject {
 }
 
 impl StateObject {
-    /// Whether both differ only in their times, and in far fewer producer ids than a restore skips. Takes the other's time.
+    /// Whether two state backups are equal apart from their timestamps, and from an advance of the producer id that is
+    /// far smaller than what a restore skips. Also copies the timestamp of `other` into `self`.
     fn has_state_of(&mut self, other: &Self) -> bool {
         let saved_id = std::mem::replace(&mut self.state.next_producer_id, other.state.next_producer_id);
         self.saved_at = other.saved_at;
@@ -389,7 +395,7 @@ impl StateObject {
     }
 }
 
-/// Returns the ids of the topics of which not every partition has a leader that says that its backup is up to date.
+/// Returns the ids of the topics with a partition whose backup is overdue, or whose leader does not report on it.
 async fn overdue_topics(backups: &Backups, image: &Image, interval: Duration) -> Vec<Vec<u8>> {
     let mut partitions: Vec<RemotePartition> = Vec::new();
     if let Ok(Ok(client)) = timeout(USAGE_WAIT, backups.cluster.own_client()).await {

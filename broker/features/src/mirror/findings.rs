@@ -43,7 +43,7 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
-    /// Returns its name in a response.
+    /// Returns the name of this kind of finding in a response.
     pub fn name(self) -> &'static str {
         match self {
             Self::Acl => "acl",
@@ -86,7 +86,7 @@ impl PartialOrd for Finding {
     }
 }
 
-/// Whether a finding about the topic of this name matters to some topics. An empty list stands for all.
+/// Whether a finding about the topic `name` is relevant to `topics`. An empty list stands for all topics.
 pub fn concerns_topics(name: &str, topics: &[String]) -> bool {
     topics.is_empty() || topics.iter().any(|topic| topic == name)
 }

@@ -33,7 +33,7 @@ pub(super) const MIRROR_QUIET_FAILURES: u32 = 7;
 pub(super) const MIRROR_GONE_TIME: Duration = Duration::from_secs(60);
 /// How many partitions refetch their last batch at the same time, to compare it with the source.
 pub(super) const MIRROR_COMPARISONS: usize = 8;
-/// Memory of the compiled patterns of one filter.
+/// The memory limit for the compiled patterns of one mirror filter.
 pub(super) const MIRROR_FILTER_BYTES: usize = 4 << 20;
 /// How often a mirror copies the offsets of groups.
 pub(super) const MIRROR_OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
@@ -46,9 +46,9 @@ pub(super) const MIRROR_LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 pub(super) const MIRROR_STATE_CHECK: Duration = Duration::from_millis(200);
 /// How soon a failed pass over a mirror's state is repeated.
 pub(super) const MIRROR_STATE_RETRY: Duration = Duration::from_millis(500);
-/// The topics in one request of a pass over a mirror's state.
+/// The maximum number of topics in one request of a mirror's sync pass.
 pub(super) const MIRROR_DESCRIBED_TOPICS: usize = 200;
-/// The groups in one request of a pass over a mirror's state.
+/// The maximum number of groups in one request of a mirror's sync pass.
 pub(super) const MIRROR_FETCHED_GROUPS: usize = 100;
 /// How long an unresponsive broker of the source may delay copying the group offsets of the other brokers.
 pub(super) const MIRROR_GROUPS_WAIT: Duration = Duration::from_secs(5);

@@ -67,7 +67,8 @@ impl Progress {
         status.lag.advance(copied_end);
     }
 
-    /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
+    /// Sets the initial lag of a new leader to what its log shows, so that an election does not hide an outage of the
+    /// source.
     pub(super) fn begin_with_lag(&self, ms: i64) {
         self.status.lock().lag.earlier_ms.get_or_insert(ms.max(FIRST_LAG_MS));
     }

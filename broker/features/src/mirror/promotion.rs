@@ -23,7 +23,7 @@ use crate::mirror::last_passes::{PassState, Standstill};
 use crate::mirror::limits::MIRROR_ERROR_CHARACTERS;
 use crate::mirror::service::Mirrors;
 
-/// The error that says that a later attempt may succeed.
+/// The error code for a promotion that cannot be done yet, but may succeed in a later attempt.
 const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
 
 /// One attempt to promote mirrored topics, so that they accept writes.
@@ -271,8 +271,8 @@ impl Attempt<'_> {
         Ok(self.named_topics(image)?.into_iter().filter(|topic| topic.is_copied()).collect())
     }
 
-    /// Returns the mirrored partitions of some of the named topics, with the end offsets that the controller has
-    /// stored.
+    /// Returns the partitions of the topics to promote for which `is_meant` holds, with the end offsets that the
+    /// controller has stored.
     fn partitions(
         &self,
         image: &Image,

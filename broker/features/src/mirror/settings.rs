@@ -8,8 +8,8 @@ use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
 use super::filter::Filter;
 use crate::mirror::service::{REGISTRY, SOURCE};
 
-/// The name prefixes of topics that brokers and their tools keep for themselves. Those of applications may begin with
-/// `__`, too, as the offsets of Connect often do.
+/// The name prefixes of the internal topics of brokers and their tools. `__` alone is not enough, because application
+/// topics may begin with it too, as the offset topics of Kafka Connect often do.
 const OF_THE_CLUSTER: [&str; 10] = [
     "__cluster_metadata",
     "__consumer_offsets",
@@ -42,7 +42,8 @@ const OWN: [(&str, Option<&str>); 11] = [
     (USER_GROUPS, None),
 ];
 
-/// The allowed client properties of a mirror that are not secret. None names a file: nodes read no files for clients.
+/// The allowed client properties of a mirror that are not secret. None of them names a file, because nodes read no
+/// files on behalf of clients.
 const PUBLIC_PROPERTIES: [&str; 13] = [
     "source.security.protocol",
     "source.sasl.mechanism",
@@ -208,7 +209,8 @@ pub fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> Result<V
     Ok(changed)
 }
 
-/// Stores a value, and returns it as it was stored.
+/// Stores the value of a mirror setting, among the secrets if it is secret. Returns the value as it was stored, which
+/// may be trimmed.
 fn store<'a>(mirror: &mut Mirror, name: &str, value: &'a str) -> Result<&'a str, String> {
     // The file of a certificate may have its key, too.
     if is_secret(name) || (value.contains("PRIVATE KEY") && name.ends_with(".pem")) {

@@ -27,7 +27,8 @@ pub struct Source {
 }
 
 impl Source {
-    /// Checks the settings, and connects to nothing yet. A mirror without a cluster id accepts any cluster.
+    /// Creates the clients for a mirror's source and checks its settings, without connecting yet. A mirror without a
+    /// cluster id accepts any cluster.
     pub fn new(mirrors: &Mirrors, mirror: &Mirror) -> Result<Self, String> {
         let (builder, guards) =
             add_login(mirrors, mirror, builder(mirror)?).map_err(|why| format!("{SOURCE}: {why}"))?;

@@ -10,18 +10,19 @@ use serde_json::Value;
 use super::limits::{PUSH_ANSWER_BYTES, PUSH_RETRY_AFTER_MS};
 use super::payload::record_id;
 
-/// The statuses that say nothing about the records.
+/// The HTTP statuses that mean that the endpoint is unavailable, and say nothing about the records.
 const UNAVAILABLE: [u16; 6] = [401, 403, 404, 410, 429, 503];
 
 /// The statuses that blame the records, and not the endpoint.
 const JUDGING: [u16; 2] = [400, 422];
-/// With the value `never`, this header makes a failure final.
+/// The response header with which an endpoint makes a failure final, by setting it to `never`.
 const RETRY_HEADER: &str = "highwater-retry";
 
-/// The two old forms of a date that HTTP still allows, followed by an offset.
+/// The two obsolete date formats that HTTP still allows, each followed by a UTC offset for the parser.
 const OLD_DATES: [&str; 2] = ["%A, %d-%b-%y %H:%M:%S GMT %z", "%a %b %e %H:%M:%S %Y %z"];
 
-/// The result of a request. No text here has anything from the answer but its status, because users see it.
+/// The outcome of a push request. Users see the texts, so they include nothing of the endpoint's response but its
+/// status.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Answer {
     Done,
@@ -36,12 +37,12 @@ pub(super) enum Answer {
         cause: Cause,
         retry_after_ms: i64,
     },
-    /// No attempt counts.
+    /// The endpoint is unavailable. This does not count as a delivery attempt.
     Unavailable {
         reason: String,
         retry_after_ms: i64,
     },
-    /// The operator does not allow the endpoint. No attempt counts.
+    /// The operator does not allow the endpoint. This does not count as a delivery attempt.
     Forbidden(String),
 }
 
@@ -50,22 +51,22 @@ pub(super) enum Answer {
 pub(super) enum Cause {
     /// Either the endpoint or a record may be at fault.
     Unknown,
-    /// One of the records, says the endpoint.
+    /// The endpoint blames one of the records.
     Record,
     /// The endpoint blames one of the records, and that record must not be sent again.
     Rejected,
-    /// The size of the body.
+    /// The request body was too large for the endpoint.
     Size,
     /// The node cannot decode a record, and has sent nothing.
     Unreadable,
 }
 
-/// The records of a request.
+/// The records of a push request, as needed to interpret the endpoint's response.
 pub(super) struct SentRecords<'a> {
-    /// Whether the answer has to name those that failed.
+    /// Whether the subscription has `partial=true`, so that the response has to list the failed records.
     pub(super) is_partial: bool,
     pub(super) partition: i32,
-    /// In ascending order.
+    /// The offsets of the records, in ascending order.
     pub(super) offsets: &'a [i64],
 }
 
@@ -130,7 +131,7 @@ impl Answer {
 }
 
 impl SentRecords<'_> {
-    /// Returns the offset of an id, if the request had it.
+    /// Returns the offset of the record with this id, if the request contained that record.
     fn offset_of(&self, id: &Value) -> Option<i64> {
         let id = id.as_str()?;
         let offset = id.split_once(':')?.1.parse().ok()?;
@@ -138,7 +139,7 @@ impl SentRecords<'_> {
     }
 }
 
-/// Returns the cause of a failure, if the answer tells it.
+/// Returns the cause of a failed push request, if the response's status or headers show it.
 fn cause_of(status: StatusCode, headers: &HeaderMap) -> Option<Cause> {
     let is_final = headers.get(RETRY_HEADER).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"never"));
     match status.as_u16() {
@@ -149,7 +150,8 @@ fn cause_of(status: StatusCode, headers: &HeaderMap) -> Option<Cause> {
     }
 }
 
-/// Returns the lists `failed` and `rejected` of a body. `failed` may be missing only if `rejected` names something.
+/// Parses the lists `failed` and `rejected` of a response body. The first is `None` if it is invalid, or if it is
+/// missing and `rejected` is empty.
 fn lists(body: &[u8]) -> (Option<Vec<Value>>, Vec<Value>) {
     let text = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     let Ok(Value::Object(mut body)) = serde_json::from_slice(text) else { return (None, Vec::new()) };
@@ -175,7 +177,7 @@ fn answered(status: StatusCode) -> String {
         .to_owned()
 }
 
-/// Reads seconds, or a date.
+/// Parses the `Retry-After` header, which has seconds or a date, into a delay in milliseconds.
 fn retry_after_ms(headers: &HeaderMap, now_ms: i64) -> Option<i64> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     match text.parse::<f64>() {

@@ -12,13 +12,14 @@ use serde_json::value::RawValue;
 
 use super::limits::{PUSH_ATTRIBUTE_BYTES, PUSH_ATTRIBUTES};
 
-/// What CloudEvents encodes in a header, beside everything that is not ASCII.
+/// The ASCII characters that CloudEvents percent-encodes in an HTTP header. All non-ASCII characters are encoded too.
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'%');
-/// The start of the content types of bodies that are whole events.
+/// The prefix of the content types of structured CloudEvents, whose body is the whole event.
 const STRUCTURED: &str = "application/cloudevents";
 const REQUIRED: [&str; 4] = ["id", "source", "specversion", "type"];
 
-/// `id` and `source` are for a record that is no event yet.
+/// Returns the HTTP headers that send a record as a CloudEvent. `id` and `source` are used unless the record already is
+/// a CloudEvent with its own.
 pub(super) fn headers(decoded: &DecodedRecord, id: String, source: String) -> Vec<(HeaderName, HeaderValue)> {
     let record = &decoded.record;
     let content_type = content_type(decoded);
@@ -88,14 +89,16 @@ fn attributes(record: &Record, id: String, source: String) -> BTreeMap<String, S
     attributes
 }
 
-/// Returns the attribute for a record's header such as `ce_subject`. The type of the data has a header of its own.
+/// Returns the name of the CloudEvents attribute for a record header such as `ce_subject`. It excludes
+/// `datacontenttype`, which is sent as `Content-Type`.
 fn attribute_name(key: &[u8]) -> Option<String> {
     let key = str::from_utf8(key).ok().filter(|key| key.len() <= PUSH_ATTRIBUTE_BYTES)?.to_ascii_lowercase();
     let name = key.strip_prefix("ce_").filter(|name| !name.is_empty() && *name != "datacontenttype")?;
     name.bytes().all(|byte| byte.is_ascii_alphanumeric()).then(|| name.to_owned())
 }
 
-/// A string of CloudEvents is UTF-8 without control characters. Other bytes are binary, which it writes in base64.
+/// Encodes the value of a CloudEvents attribute for an HTTP header. UTF-8 without control characters is percent-encoded
+/// as a string; other bytes are encoded in base64.
 fn encoded(bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {
         Ok(text) if !text.contains(char::is_control) => utf8_percent_encode(text, ENCODED).to_string(),
@@ -108,13 +111,14 @@ fn header<'a>(record: &'a Record, name: &str) -> Option<&'a [u8]> {
     last?.value.as_deref().filter(fits)
 }
 
-/// Finds a header that HTTP can carry as it is.
+/// Returns the value of a record's header, if it is printable ASCII that an HTTP header can carry unchanged.
 fn text_header<'a>(record: &'a Record, name: &str) -> Option<&'a str> {
     let text = str::from_utf8(header(record, name)?).ok()?.trim();
     text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()).then_some(text)
 }
 
-/// Servers reject long headers, and no retry would help.
+/// Whether a value is non-empty and short enough for an HTTP header. Servers reject long headers, and no retry would
+/// help.
 fn fits(bytes: &&[u8]) -> bool {
     (1..=PUSH_ATTRIBUTE_BYTES).contains(&bytes.len())
 }

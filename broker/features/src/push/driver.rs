@@ -25,27 +25,31 @@ use super::plan::Instruction;
 use super::request::{Attempted, PushAttempt, gone};
 use crate::push::deliveries::RecordOutcome;
 
-/// Why a record has failed that a partial answer names.
+/// The failure reason of a record that the endpoint's partial response lists as failed.
 const NAMED_AS_FAILED: &str = "the endpoint named it as failed";
 const NAMED_AS_REJECTED: &str = "the endpoint named it as rejected";
 
-/// The state of one holder.
+/// Delivers one partition of a push subscription: locks records in its queue, sends them to the endpoint, and
+/// acknowledges them as the responses say.
 pub(super) struct Driver<'a> {
     source: HeldQueue<'a>,
     pacing: &'a mut Pacing,
     lanes: Lanes<'a>,
-    /// Pays for the payloads in the lanes.
+    /// The memory reserved for the payloads that wait in the lanes.
     kept: Permit,
-    /// The locks of the first take. Other ones mean that the queue was loaded again, and has forgotten these.
+    /// The lock id of the first records taken from the queue. A different id later means that the queue was reloaded
+    /// and has lost these locks.
     lock: Option<LockId>,
     skips_backoff: bool,
     /// Whether the last request found that the operator does not allow the endpoint.
     is_forbidden: bool,
-    /// After the queue has failed for long: until when it counts as stopped, unless it works before.
+    /// After a long failure of the queue, the time until which the delivery is reported as stopped. It is cleared as
+    /// soon as the queue hands out records.
     stopped_until: Option<i64>,
-    /// Until when records without an order wait in the queue for their retries.
+    /// The time until which records of an unordered subscription, which were released to the queue, wait there for
+    /// their retries.
     released_until: Option<i64>,
-    /// The highest offset that the endpoint has taken.
+    /// The highest offset that the endpoint has accepted.
     last_done: Option<i64>,
     taking: Option<BoxFuture<'a, Result<TakenRecords, QueueError>>>,
     requests: FuturesUnordered<BoxFuture<'a, Attempted>>,
@@ -53,7 +57,7 @@ pub(super) struct Driver<'a> {
     is_ending: watch::Sender<bool>,
 }
 
-/// The clocks, in ms.
+/// The current monotonic time and wall-clock time, in milliseconds.
 #[derive(Clone, Copy)]
 struct Time {
     now: i64,
@@ -65,7 +69,7 @@ struct Time {
 struct RecordFailure<'a> {
     reason: &'a str,
     retry_after_ms: i64,
-    /// Whether the endpoint has said that it must not be sent again.
+    /// Whether the endpoint has said that the record must not be sent again.
     is_final: bool,
 }
 
@@ -90,7 +94,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Whether the queue has given it any record.
+    /// Whether this driver has taken any record from the queue.
     pub(super) fn has_taken(&self) -> bool {
         self.lock.is_some()
     }
@@ -148,7 +152,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Does everything that can be done now.
+    /// Does all work that is due: expires old records, sends the batches that are ready, and starts to take more
+    /// records from the queue.
     fn advance(&mut self, time: Time) {
         let expired = self.lanes.expire(time.now);
         self.settle(expired.into_iter().map(|offset| (offset, Verdict::Expired)).collect());
@@ -193,7 +198,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Whether the endpoint gets one request at a time, or none for now.
+    /// Whether the circuit breaker currently limits the endpoint to one request at a time, or pauses requests
+    /// altogether.
     fn is_slowed(&self, time: Time) -> bool {
         self.pacing.is_probing() || self.pacing.resume_at() > time.now
     }
@@ -213,7 +219,7 @@ impl<'a> Driver<'a> {
         self.lanes.wants_more()
     }
 
-    /// Returns when the next request may start, unless that depends on an answer.
+    /// Returns when the next request may start, or `None` if no batch is waiting or a response has to arrive first.
     fn send_at(&self) -> Option<i64> {
         if self.pacing.is_probing() && self.lanes.in_flight() > 0 {
             return None;
@@ -255,7 +261,7 @@ impl<'a> Driver<'a> {
         self.requests.push(Box::pin(attempt.run()));
     }
 
-    /// Puts records that were taken into their lanes.
+    /// Puts newly locked records into their lanes, and acknowledges those that the filter does not match.
     fn hold(&mut self, TakenRecords { lock, ranges, records }: TakenRecords) -> Result<(), QueueError> {
         let first_lock = *self.lock.get_or_insert(lock);
         if first_lock != lock {
@@ -317,7 +323,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Handles the end of a request.
+    /// Handles the outcome of a push request: acknowledges its records, or schedules their retries.
     fn receive(&mut self, Attempted { batch, answer, following }: Attempted) -> Result<(), QueueError> {
         let time = time(self.source);
         let HeldQueue { plan, partition, .. } = self.source;
@@ -380,8 +386,9 @@ impl<'a> Driver<'a> {
         self.fail_all(batch, failure, time);
     }
 
-    /// Notes that the endpoint has blamed all records of a request. If it names the records or has taken others lately, it is
-    /// believed for longer where it has taken later ones, or where no sample can test it.
+    /// Reports to the circuit breaker that the endpoint has blamed all records of a request. The breaker trips later
+    /// than usual if the endpoint seems to work (it names the records, or has recently accepted others), and it has
+    /// either accepted later records or no later record can be sent as a probe.
     fn note_rejected(&mut self, batch: &LaneBatch, names_records: bool, time: Time) {
         let succeeded_at = self.source.plan.succeeded_at.load(Ordering::Relaxed);
         let seems_to_work = names_records || succeeded_at > time.now - PUSH_MEMORY_MS;
@@ -394,7 +401,8 @@ impl<'a> Driver<'a> {
         self.pacing.note_rejected(limit, succeeded_at, time.now);
     }
 
-    /// Handles a failure that does not tell the records apart. It gives up a record only if that was alone.
+    /// Handles a failure of a whole batch that does not show which record is at fault. A record is given up only if it
+    /// was sent alone; otherwise the batch is split.
     fn fail_all(&mut self, batch: LaneBatch, failure: RecordFailure<'_>, time: Time) {
         if matches!(batch.pick, Pick::Sample | Pick::OneRecord) {
             self.pacing.note_failed_alone(time.now);
@@ -411,7 +419,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Sends the records again in two halves. No attempt counts.
+    /// Queues the records of a batch again, to be sent in two halves at `due_at`. This does not count as a delivery
+    /// attempt.
     fn split(&mut self, LaneBatch { lane, records, .. }: LaneBatch, due_at: i64) {
         let batch_limit = records.len().div_ceil(2);
         for record in records {
@@ -419,7 +428,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Keeps records that the endpoint has not looked at.
+    /// Queues the records of a batch again with a backoff, because the endpoint was unavailable. This does not count as
+    /// a delivery attempt.
     fn put_back(&mut self, LaneBatch { lane, records, .. }: LaneBatch, retry_after_ms: i64, time: Time) {
         self.pacing.note_outage(retry_after_ms, time.now);
         let refusals = records.first().map_or(0, |first| first.refusals).saturating_add(1);
@@ -429,7 +439,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Settles the records of an attempt.
+    /// Applies the outcome of a delivery attempt to each record of a batch. `failure_of` returns the failure of an
+    /// offset, or `None` if it succeeded.
     fn conclude<'f>(&mut self, batch: LaneBatch, failure_of: impl Fn(i64) -> Option<RecordFailure<'f>>, time: Time) {
         let plan = self.source.plan;
         let has_succeeded = batch.records.iter().any(|record| failure_of(record.offset).is_none());
@@ -469,7 +480,8 @@ impl<'a> Driver<'a> {
         with_jitter(if retry.is_exhausted(failures) { retry.max_ms } else { retry.backoff_ms(failures) })
     }
 
-    /// Counts a failed attempt. Keeps the record if it is tried again in its place.
+    /// Counts a failed delivery attempt of a record, and returns the verdict for the queue. The record stays in its
+    /// lane, unless it is given up or released to the queue for its retry.
     fn fail(&mut self, lane: usize, record: Held, backoff_ms: i64, failure: RecordFailure<'_>, time: Time) -> Verdict {
         let plan = self.source.plan;
         let attempts = record.attempts.saturating_add(1);
@@ -492,7 +504,8 @@ impl<'a> Driver<'a> {
         Verdict::Failed { not_before: time.wall + backoff_ms }
     }
 
-    /// Tells the queue. Delivery goes on while that is saved, because a lost save only repeats records.
+    /// Reports the verdicts on records to the queue. Delivery continues while they are saved, because a lost save only
+    /// repeats records.
     fn settle(&mut self, mut verdicts: Vec<(i64, Verdict)>) {
         verdicts.sort_unstable_by_key(|(offset, _)| *offset);
         let mut settlements: Vec<Settlement> = Vec::new();

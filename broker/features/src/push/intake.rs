@@ -23,7 +23,7 @@ use super::service::Push;
 use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds, reserve_for_json};
 
-/// The queue of one partition, as one holder uses it.
+/// The queue of one partition of a push subscription, with the identity under which a delivery task locks its records.
 #[derive(Clone, Copy)]
 pub(super) struct HeldQueue<'a> {
     pub(super) push: &'a Arc<Push>,
@@ -37,11 +37,11 @@ pub(super) struct HeldQueue<'a> {
 pub(super) struct TakenRecords {
     pub(super) lock: LockId,
     pub(super) ranges: Vec<LockedRange>,
-    /// One for each offset of the ranges.
+    /// The record at each offset of `ranges`, in order.
     pub(super) records: Vec<ReadRecord>,
 }
 
-/// What the log has at an offset.
+/// The result of reading one offset of the log for a push subscription.
 pub(super) enum ReadRecord {
     Record {
         lane: usize,
@@ -98,7 +98,8 @@ impl HeldQueue<'_> {
         Ok(Some(TakenRecords { lock: taken.lock, ranges: taken.ranges, records }))
     }
 
-    /// Waits until the owner is within its quota. Returns how much to read then: what it may read in a second.
+    /// Waits until the subscription's owner is within its consumer quota. Returns how many bytes to read next, which is
+    /// at most one second of the quota.
     async fn wait_for_quota(self) -> usize {
         loop {
             match self.plan.charge(self.push, 0) {
@@ -126,7 +127,8 @@ impl HeldQueue<'_> {
         Ok(records)
     }
 
-    /// Decodes outside the threads that serve sockets, unless that costs more than the work.
+    /// Decodes the records at `offsets` from the batches in `bytes`, keeping about `keep_bytes` of their payloads. The
+    /// work runs outside the threads that serve sockets, unless it is too small to be worth the handoff.
     async fn decode(self, bytes: Bytes, offsets: Vec<i64>, keep_bytes: usize) -> Result<Vec<ReadRecord>, QueueError> {
         let is_small = bytes.len() <= READ_BYTES;
         let batches = Batch::all(bytes).map_err(|error| failed(&error.to_string()))?;
@@ -160,7 +162,8 @@ impl HeldQueue<'_> {
         }
     }
 
-    /// Takes a step of the search. Large batches wait for their memory, so that they are read one at a time.
+    /// Runs one step of a record search, on the decoding threads unless `is_light`. A batch that is too large is
+    /// retried once memory is reserved for it, so that large batches are read one at a time.
     async fn run<T: Send + 'static>(
         self,
         is_light: bool,
@@ -187,7 +190,8 @@ impl HeldQueue<'_> {
         }
     }
 
-    /// Fails without a controller, or if the owner may not read a schema. The task then tries again, and no attempt is counted.
+    /// Returns a decoder for these schemas. Fails without a controller, or if the subscription's owner may not read a
+    /// schema. The delivery task then retries, and no delivery attempt is counted.
     async fn find_schemas(self, ids: SchemaIds) -> Result<Decoder, QueueError> {
         let why = match Decoder::new(&self.push.schema_sources, &self.plan.owner, CLIENT_ID, ids).await {
             Err(error) => format!("cannot look up a schema: {}", error.message),
@@ -205,26 +209,27 @@ fn failed(why: &str) -> QueueError {
     QueueError::new(ErrorCode::KafkaStorageError, format!("cannot decode records: {why}"))
 }
 
-/// Finds the records at some offsets, in ascending order.
+/// The state of a search that extracts the records at given offsets from fetched batches, in ascending order.
 struct RecordSearch {
     plan: Arc<Plan>,
     partition: i32,
     config: Arc<TopicConfig>,
-    /// The limit for a decompressed batch. It rises to that of the topic if a batch needs more.
+    /// The size limit for a decompressed batch. It is raised to the topic's limit if a batch needs more.
     limit: usize,
     batches: Vec<Batch>,
     offsets: Vec<i64>,
-    /// Further records keep only their size.
+    /// How many more bytes of payloads to keep. Once that is used up, only the size of further records is kept.
     keep_bytes: usize,
     decoder: Option<Decoder>,
-    /// Once the decoder has written this many bytes, other subscriptions get the thread.
+    /// The count of decoded bytes at which the search yields its thread to other subscriptions.
     slice_end: usize,
-    /// The results for the first offsets.
+    /// The results so far, one for each of the first entries of `offsets`.
     results: Vec<ReadRecord>,
 }
 
 impl RecordSearch {
-    /// Returns the schemas of the records that [`Self::run`] will find, which also reports what cannot be read.
+    /// Returns the schema ids of the records that [`Self::run`] will find. Unreadable batches are skipped here, because
+    /// that method reports them.
     fn schema_ids(&self) -> Result<SchemaIds, RecordsError> {
         let mut ids = SchemaIds::default();
         for batch in &self.batches {
@@ -254,7 +259,8 @@ impl RecordSearch {
         Ok(())
     }
 
-    /// Whether an error says nothing about the records.
+    /// Whether an error is caused by a lack of memory or by a limit that can still be raised, and so does not mean that
+    /// the records are bad.
     fn may_pass(&self, error: &RecordsError) -> bool {
         match error {
             RecordsError::TooLarge(_) => self.limit < self.config.max_decompressed_bytes,
@@ -262,7 +268,8 @@ impl RecordSearch {
         }
     }
 
-    /// Works for one turn. Returns whether there are results for all offsets up to the end of the batches.
+    /// Extracts records until it has decoded `DECODING_BYTES` and has to yield its thread. Returns whether all offsets
+    /// up to the end of the batches have results.
     fn run(&mut self) -> Result<bool, RecordsError> {
         self.slice_end = self.json_bytes() + DECODING_BYTES;
         for batch in self.batches.clone() {
@@ -340,7 +347,8 @@ impl RecordSearch {
         self.decoder.as_ref().map_or(0, Decoder::json_bytes)
     }
 
-    /// Returns nothing if the key does not decide the record's order.
+    /// Returns the hash of a record's key, or `None` if the record has no key or the subscription does not order by
+    /// key.
     fn hash_of_key(&self, record: &Record) -> Option<u64> {
         if self.plan.settings.order != Order::Key {
             return None;

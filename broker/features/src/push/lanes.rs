@@ -11,35 +11,36 @@ use highwater_core::controller::subscriptions::{DeliverySettings, Order};
 use super::limits::{PUSH_KEPT_BYTES, PUSH_MEMORY_MS};
 use super::payload::{BODY_OVERHEAD, Payload};
 
-/// The lane of records without an order that wait for their back-off.
+/// The lane in which the records of an unordered subscription wait for the end of their backoff.
 const ASIDE: usize = 1;
 
-/// A locked record.
+/// A record that a push subscription has locked and not yet delivered.
 pub(super) struct Held {
     pub(super) offset: i64,
-    /// The hash of its key, if that decides its order.
+    /// The hash of the record's key, if the subscription orders by key.
     pub(super) key: Option<u64>,
-    /// The most records in its batch, after a failure that did not count.
+    /// The maximum number of records in this record's batch. It is lowered when a failed batch is split.
     pub(super) batch_limit: usize,
     /// Number of attempts that have failed.
     pub(super) attempts: u32,
-    /// How often the endpoint was unavailable for it, or failed it as a sample.
+    /// How often the endpoint was unavailable for this record, or failed it when it was sent out of order as a probe.
+    /// These do not count as attempts.
     pub(super) refusals: u32,
-    /// The end of its back-off, or 0.
+    /// When the record's backoff ends, or 0 if it has none.
     pub(super) due_at: i64,
     pub(super) taken_at: i64,
-    /// When it is too old.
+    /// When the record exceeds the subscription's maximum age.
     pub(super) expires_at: i64,
-    /// The size of its payload.
+    /// The size of the record's payload, even if that is not in memory.
     pub(super) bytes: usize,
-    /// `None` if it has to be read again.
+    /// The record's payload, or `None` if it has to be read from the log again.
     pub(super) payload: Option<Payload>,
-    /// Whether it does not decode with its schema. It then fails, and the endpoint gets no request.
+    /// Whether the record cannot be decoded with its schema. It then fails without a request to the endpoint.
     pub(super) is_undecoded: bool,
 }
 
 impl Held {
-    /// Whether it has to be read again before it can be sent.
+    /// Whether the record has to be read from the log again before it can be sent.
     pub(super) fn lacks_payload(&self) -> bool {
         self.payload.is_none() && !self.is_undecoded
     }
@@ -52,34 +53,38 @@ pub(super) struct LaneBatch {
     pub(super) records: Vec<Held>,
 }
 
-/// Which of the batches that are ready goes out.
+/// The strategy for choosing which records to send next.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Pick {
     Oldest,
-    /// The endpoint seems unavailable. Lanes take turns, because it may only refuse one record.
+    /// Sends the batch that was refused least often, because the endpoint seems unavailable. This rotates among the
+    /// lanes, since the endpoint may only be refusing one record.
     LeastRefused,
-    /// The endpoint fails at everything. It gets one record, and the one that can best afford to fail.
+    /// Sends the single ready record with the fewest failed attempts, because the endpoint fails every request.
     OneRecord,
-    /// The endpoint rejects the records at the front. It gets a later one, for which a failure does not count.
+    /// Sends a later record as a probe, because the endpoint rejects the oldest ones. A failure does not count as an
+    /// attempt.
     Sample,
 }
 
-/// All locked records.
+/// All records that a push subscription has locked in one partition, sorted into the lanes from which batches are sent.
 pub(super) struct Lanes<'a> {
     settings: &'a DeliverySettings,
-    /// Only those with records or requests.
+    /// The lanes that have waiting records or requests in flight, by number.
     lanes: BTreeMap<usize, PushLane>,
     in_flight: usize,
-    /// The numbers of records, also in requests: all, those that have failed or were refused, and those without attempts left.
+    /// The number of locked records, including those in flight. `retried` counts those that have failed or were
+    /// refused, and `exhausted` those without attempts left.
     records: usize,
     retried: usize,
     exhausted: usize,
-    /// No record that waits expires before this.
+    /// A lower bound for the time at which the next waiting record expires.
     next_expiry: i64,
-    /// The largest body, and until when that counts in place of the setting.
+    /// The current size limit of a request body. After a body was too large, it is below the subscription's setting
+    /// until `shrunk_until`.
     max_bytes: usize,
     shrunk_until: i64,
-    /// Counts the samples that were not the newest record.
+    /// The number of probes that used another record than the newest one. It determines which record is chosen next.
     samples: u16,
 }
 
@@ -91,17 +96,17 @@ struct PushLane {
     kept_bytes: usize,
 }
 
-/// Where a record waits.
+/// The position of a waiting record: its lane, and its index in that lane.
 #[derive(Clone, Copy)]
 struct Slot {
     lane: usize,
     index: usize,
 }
 
-/// The first records of a lane.
+/// The size and readiness of the batch that a lane would send next.
 struct NextBatch {
     records: usize,
-    /// Whether waiting would add none.
+    /// Whether the batch is complete, so that waiting would add no more records.
     is_full: bool,
     ready_at: i64,
 }
@@ -138,7 +143,7 @@ impl<'a> Lanes<'a> {
         self.exhausted > 0
     }
 
-    /// Returns for how many more records the window has room.
+    /// Returns how many more records may be locked before the subscription's window is full.
     pub(super) fn free_capacity(&self) -> usize {
         self.settings.window().saturating_sub(self.records)
     }
@@ -147,7 +152,7 @@ impl<'a> Lanes<'a> {
         self.lanes.values().map(|lane| lane.kept_bytes).sum()
     }
 
-    /// Whether more records could make a batch larger, or give a lane its first.
+    /// Whether more records could make a batch larger, or give an empty lane its first batch.
     pub(super) fn wants_more(&self) -> bool {
         let open = if self.settings.order == Order::Key { self.settings.lanes } else { 1 };
         self.free_capacity() > 0 && !(0..open).all(|number| self.has_full_batch(number))
@@ -158,7 +163,7 @@ impl<'a> Lanes<'a> {
         self.next_batch(lane).is_some_and(|batch| batch.is_full)
     }
 
-    /// Adds a record that was taken, or that comes back from a request.
+    /// Adds a record to a lane. The record was either just locked, or has come back from a failed request.
     pub(super) fn add(&mut self, lane: usize, record: Held) {
         self.count(&record, 1);
         self.next_expiry = self.next_expiry.min(record.expires_at);
@@ -181,12 +186,12 @@ impl<'a> Lanes<'a> {
         lane.waiting.insert(index, record);
     }
 
-    /// Returns when the next batch is ready, unless that depends on an answer.
+    /// Returns when the next batch is ready, or `None` if no record is waiting or a response has to arrive first.
     pub(super) fn ready_at(&self) -> Option<i64> {
         self.candidates().map(|(_, _, batch)| batch.ready_at).min()
     }
 
-    /// Removes a batch that is ready.
+    /// Removes a ready batch, chosen by `pick`, from its lane and counts it as in flight.
     pub(super) fn start(&mut self, now: i64, pick: Pick) -> Option<LaneBatch> {
         if pick == Pick::Sample {
             return match self.sample() {
@@ -206,12 +211,13 @@ impl<'a> Lanes<'a> {
         Some(self.remove(number, 0..count, pick))
     }
 
-    /// Whether the order lets a later record be tried before those at the front.
+    /// Whether the subscription's ordering allows a later record to be sent before the oldest ones.
     pub(super) fn may_overtake(&self) -> bool {
         self.settings.order == Order::None || !self.overtakers().is_empty()
     }
 
-    /// Chooses the newest record that may overtake. Once that has failed, it spreads its choices: at 1/2, 3/4, 1/4, 7/8, …
+    /// Chooses a later record with which to probe the endpoint: first the newest one that may be sent out of order.
+    /// Once that has failed, the choices are spread over the waiting records, at 1/2, 3/4, 1/4, 7/8 and so on.
     fn sample(&mut self) -> Option<Slot> {
         let mut candidates = self.overtakers();
         candidates.sort_unstable_by_key(|(record, _)| -record.offset);
@@ -228,7 +234,8 @@ impl<'a> Lanes<'a> {
         Some(slot)
     }
 
-    /// Returns the records behind the front that may overtake all before them.
+    /// Returns the waiting records that are not first in their lane, but may be sent ahead of earlier ones without
+    /// violating the subscription's ordering.
     fn overtakers(&self) -> Vec<(&Held, Slot)> {
         if self.settings.order == Order::Partition {
             return Vec::new();
@@ -247,7 +254,8 @@ impl<'a> Lanes<'a> {
         candidates
     }
 
-    /// Keeps later bodies at half the size of one that was too large, for some time.
+    /// Limits request bodies for some time to half the size of this batch, which the endpoint has rejected as too
+    /// large.
     pub(super) fn shrink_below(&mut self, batch: &LaneBatch, now: i64) {
         let bytes: usize = batch.records.iter().map(|record| record.bytes).sum();
         self.max_bytes = self.max_bytes.min(BODY_OVERHEAD + bytes / 2);
@@ -268,7 +276,7 @@ impl<'a> Lanes<'a> {
         LaneBatch { lane: number, pick, records }
     }
 
-    /// Ends a request. Its records that are not finished have to be added again.
+    /// Records that the request of a batch has ended. The caller has to add its unfinished records again.
     pub(super) fn finish(&mut self, batch: &LaneBatch) {
         for record in &batch.records {
             self.count(record, -1);
@@ -278,7 +286,8 @@ impl<'a> Lanes<'a> {
         self.remove_empty();
     }
 
-    /// Returns the next offsets of a lane whose payloads are missing, as far as they are worth reading with a batch that is.
+    /// Returns the offsets after `batch` in its lane whose payloads are missing too, up to `PUSH_KEPT_BYTES`, so that
+    /// they can be read together with the batch.
     pub(super) fn missing_after(&self, batch: &LaneBatch) -> Vec<i64> {
         let mut offsets = Vec::new();
         let mut bytes = 0;
@@ -293,7 +302,8 @@ impl<'a> Lanes<'a> {
         offsets
     }
 
-    /// Keeps payloads that were read again, in ascending order, for the records that still wait.
+    /// Stores payloads that were read from the log again with the records that still wait in a lane. `payloads` is in
+    /// ascending order of offsets.
     pub(super) fn keep(&mut self, lane: usize, payloads: Vec<(i64, Payload)>) {
         let Some(lane) = self.lanes.get_mut(&lane) else { return };
         for (offset, payload) in payloads {
@@ -316,7 +326,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    /// Returns when a record that waits may be too old.
+    /// Returns the earliest time at which a waiting record may exceed the subscription's maximum age.
     pub(super) fn next_expiry(&self) -> Option<i64> {
         if self.next_expiry == i64::MAX || self.is_empty() {
             return None;
@@ -324,7 +334,8 @@ impl<'a> Lanes<'a> {
         Some(self.next_expiry)
     }
 
-    /// Removes the records that wait and are too old, and returns their offsets. Also forgets an old limit of size.
+    /// Removes the waiting records that exceed the maximum age, and returns their offsets. Also resets a reduced body
+    /// size limit once its time is over.
     pub(super) fn expire(&mut self, now: i64) -> Vec<i64> {
         if now >= self.shrunk_until {
             self.max_bytes = self.settings.max_bytes;
@@ -392,8 +403,8 @@ impl<'a> Lanes<'a> {
         Some(NextBatch { records, is_full, ready_at: first.due_at.max(filled_at.unwrap_or(0)) })
     }
 
-    /// Returns the limit of a batch that begins with this record. Each failure halves the batch, and the last attempt
-    /// is made alone. So a bad record takes no others with it.
+    /// Returns the maximum number of records in a batch that begins with `first`. Each failure halves the batch, and
+    /// the last attempt is made alone, so that a bad record does not make others fail for good.
     fn max_records(&self, first: &Held) -> usize {
         let settings = self.settings;
         let is_last = settings.retry.is_exhausted(first.attempts.saturating_add(1));
@@ -407,7 +418,8 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    /// A record spends at most half of the time that it has left on waiting for others.
+    /// Returns until when a record waits for more records to fill its batch. It waits at most half of the time that it
+    /// has left before it expires.
     fn waits_until(&self, record: &Held) -> i64 {
         let left_ms = record.expires_at.saturating_sub(record.taken_at);
         record.taken_at + self.settings.window_ms.min(left_ms / 2)
@@ -424,7 +436,7 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    /// An idle partition keeps no memory from its busy times.
+    /// Removes the lanes without records or requests, so that an idle partition frees the memory of its busy times.
     fn remove_empty(&mut self) {
         self.lanes.retain(|_, lane| lane.in_flight > 0 || !lane.waiting.is_empty());
     }

@@ -26,5 +26,5 @@ mod task;
 pub use self::service::Push;
 pub use self::supervisor::supervise;
 
-/// The header that names the cluster from which a request comes. That cluster's HTTP ports reject it.
+/// The header of a push request that names the sending cluster. That cluster's own HTTP ports reject such requests.
 pub const CLUSTER_HEADER: &str = "highwater-cluster";

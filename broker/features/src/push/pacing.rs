@@ -19,18 +19,21 @@ use highwater_services::base::random;
 
 use super::limits::{PUSH_FAILURES, PUSH_PROBE_PAUSE_MS};
 
-/// What the last answers say about an endpoint. Times are monotonic, in ms.
+/// The circuit breaker of one partition of a push subscription. It slows delivery down while the endpoint is
+/// unavailable or fails every request. Times are monotonic, in milliseconds.
 pub(super) struct Pacing {
     retry: Retry,
-    /// Failed requests in a row.
+    /// The number of consecutive requests that have failed for an unknown reason.
     failures: u32,
-    /// Pauses in a row because the endpoint was unavailable.
+    /// The number of consecutive pauses because the endpoint was unavailable.
     outages: u32,
     resume_at: i64,
-    /// Requests in a row whose records the endpoint has judged as bad, and the time of the last one.
+    /// The number of consecutive requests whose records the endpoint has blamed. The next field has the time of the
+    /// last such request.
     rejected: u32,
     rejected_at: i64,
-    /// Number of single records that have failed since `rejected` grew too large, or `None` before that.
+    /// The number of single-record probes that have failed since the endpoint blamed the records of too many requests
+    /// in a row, or `None` before that.
     failed_probes: Option<u32>,
 }
 
@@ -39,22 +42,25 @@ impl Pacing {
         Self { retry, failures: 0, outages: 0, resume_at: 0, rejected: 0, rejected_at: 0, failed_probes: None }
     }
 
-    /// Whether only one request may be in flight.
+    /// Whether the circuit breaker has tripped, so that only one request may be in flight.
     pub(super) fn is_probing(&self) -> bool {
         self.outages > 0 || self.fails_always()
     }
 
-    /// Whether a request is likely to cost its records an attempt that they do not deserve.
+    /// Whether the endpoint seems to fail every request, so that a request would probably waste a delivery attempt of
+    /// good records.
     pub(super) fn fails_always(&self) -> bool {
         self.failures >= PUSH_FAILURES || self.may_reject_everything()
     }
 
-    /// Whether it is open if the endpoint rejects everything, or only the records at the front.
+    /// Whether the endpoint has blamed so many requests in a row that it is unclear if it rejects everything, or only
+    /// the oldest records.
     pub(super) fn may_reject_everything(&self) -> bool {
         self.failed_probes.is_some()
     }
 
-    /// Whether a later record should be tried, to find that out. Every second request is for the front, which has to move on too.
+    /// Whether the next probe should be a later record, to find out if the endpoint rejects everything. Every second
+    /// probe is one of the oldest records, which have to make progress too.
     pub(super) fn wants_sample(&self) -> bool {
         self.failed_probes.is_some_and(|failed_probes| failed_probes % 2 == 0)
     }
@@ -64,7 +70,8 @@ impl Pacing {
         self.resume_at
     }
 
-    /// Notes that the endpoint has taken a record. A pause that it has asked for stays.
+    /// Resets the circuit breaker, because the endpoint has accepted a record. A pause that the endpoint has asked for
+    /// stays in force.
     pub(super) fn note_success(&mut self) {
         self.failures = 0;
         self.outages = 0;
@@ -72,8 +79,8 @@ impl Pacing {
         self.failed_probes = None;
     }
 
-    /// Notes that the endpoint has judged all records of a request as bad, and doubts it after `limit` such requests.
-    /// `succeeded_at` is the time of the last success in any partition.
+    /// Records that the endpoint has blamed all records of a request, and trips the circuit breaker after `limit` such
+    /// requests in a row. `succeeded_at` is the time of the last success in any partition.
     pub(super) fn note_rejected(&mut self, limit: u32, succeeded_at: i64, now: i64) {
         // The endpoint has taken a record since its last such answer, so it does not reject everything.
         if succeeded_at > self.rejected_at {
@@ -88,7 +95,8 @@ impl Pacing {
         }
     }
 
-    /// Notes that a single record has failed, and pauses if the endpoint is in doubt.
+    /// Records that a single-record probe has failed. Backs off if the circuit breaker has tripped because the endpoint
+    /// keeps blaming records.
     pub(super) fn note_failed_alone(&mut self, now: i64) {
         if let Some(failed_probes) = self.failed_probes {
             self.failed_probes = Some(failed_probes.saturating_add(1));
@@ -114,19 +122,22 @@ impl Pacing {
         self.pause(self.outages, retry_after_ms, now);
     }
 
-    /// Returns the back-off of records that have found the endpoint unavailable `refusals` times. Others may go first.
+    /// Returns the backoff of records for which the endpoint was unavailable `refusals` times. Other records may be
+    /// sent meanwhile.
     pub(super) fn refusal_backoff_ms(&self, refusals: u32) -> i64 {
         self.retry.backoff_ms(refusals).min(PUSH_PROBE_PAUSE_MS)
     }
 
-    /// Extends the pause to the `count`th back-off. That has a cap of its own, because the whole partition waits for it.
+    /// Pauses requests for the backoff after `count` failures, and at least for `at_least_ms`. The backoff is capped at
+    /// `PUSH_PROBE_PAUSE_MS`, because the whole partition waits for it.
     fn pause(&mut self, count: u32, at_least_ms: i64, now: i64) {
         let pause_ms = with_jitter(self.retry.backoff_ms(count).min(PUSH_PROBE_PAUSE_MS));
         self.resume_at = self.resume_at.max(now + pause_ms.max(at_least_ms));
     }
 }
 
-/// Changes a time by up to a fifth, so that what failed together does not come back together.
+/// Adds random jitter of up to 20% in either direction to a delay, so that requests that failed together are not
+/// retried together.
 pub(super) fn with_jitter(ms: i64) -> i64 {
     ms + ms * ((random() % 401).cast_signed() - 200) / 1000
 }

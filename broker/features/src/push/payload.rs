@@ -15,7 +15,8 @@ use uuid::Uuid;
 use super::plan::Plan;
 use super::{CLUSTER_HEADER, cloud_event};
 
-/// The most that a body adds to the JSON of a record, and to all its records together.
+/// The most bytes that a request body adds to the JSON of each record. `BODY_OVERHEAD` is the most that it adds once
+/// for the whole body.
 const RECORD_OVERHEAD: usize = 64;
 pub(super) const BODY_OVERHEAD: usize = 300;
 
@@ -33,7 +34,7 @@ pub(super) struct Message<'a> {
     pub(super) generation: Generation,
     pub(super) offsets: &'a [i64],
     pub(super) payloads: Vec<Payload>,
-    /// Counts from 1.
+    /// The number of this delivery attempt, starting at 1.
     pub(super) attempt: u32,
 }
 
@@ -54,7 +55,7 @@ impl Payload {
         }
     }
 
-    /// Returns at least what it adds to a request.
+    /// Returns an upper bound for the bytes that this payload adds to a request.
     pub(super) fn bytes(&self) -> usize {
         let mut bytes = self.body.len() + RECORD_OVERHEAD;
         for (name, value) in &self.headers {
@@ -96,8 +97,8 @@ impl Message<'_> {
         request
     }
 
-    /// Each record was serialized when it was read, and may be sent several times. Only its id and its attempt are
-    /// written here, in front of its other fields.
+    /// Builds the JSON body of the request. Each record was serialized when it was read, and may be sent several times,
+    /// so only its id and attempt number are added here, before its other fields.
     fn json(&mut self, subscription: &str) -> Bytes {
         let mut body = Vec::with_capacity(BODY_OVERHEAD + self.payloads.iter().map(Payload::bytes).sum::<usize>());
         // The name of a subscription has nothing that JSON escapes.
@@ -114,7 +115,8 @@ impl Message<'_> {
         body.into()
     }
 
-    /// The same records have the same id, unless they are replayed, go to another subscription, or get partial answers.
+    /// Returns the request's `webhook-id`. A retry of the same records has the same id, unless they are replayed, go to
+    /// another subscription, or the subscription uses partial responses.
     fn id(&self, plan: &Plan) -> String {
         let mut hash = digest::Context::new(&digest::SHA256);
         hash.update(plan.subscription.id.as_bytes());
@@ -130,12 +132,12 @@ impl Message<'_> {
     }
 }
 
-/// Returns the name of a record in requests and in partial answers.
+/// Returns the id of a record in push requests and partial responses, as `partition:offset`.
 pub(super) fn record_id(partition: i32, offset: i64) -> String {
     format!("{partition}:{offset}")
 }
 
-/// Returns an id as Kafka prints it.
+/// Formats a UUID as Kafka prints it, in URL-safe base64.
 fn short_id(id: Uuid) -> String {
     URL_SAFE_NO_PAD.encode(id.as_bytes())
 }

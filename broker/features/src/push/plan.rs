@@ -25,44 +25,45 @@ use crate::push::deliveries::TopicDelivery;
 /// The client id of all subscriptions, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "push";
 
-/// What a task is to do.
+/// What the supervisor wants a partition's delivery task to do.
 #[derive(Clone)]
 pub(super) enum Instruction {
     Deliver(Arc<Plan>),
     Pause,
-    /// Wait until somebody has removed this obstacle.
+    /// Stop delivering, for the given reason, until somebody has fixed it.
     Stop(String),
 }
 
-/// How to deliver the records of a topic.
+/// Everything that delivery tasks need to push one topic's records for one revision of a subscription.
 pub(super) struct Plan {
     pub(super) subscription: Arc<Subscription>,
     pub(super) settings: DeliverySettings,
     pub(super) filter: Filter,
-    /// The key of the previous secret, and until when it signs too.
+    /// The signing key of the previous secret, and the time until which requests are also signed with it.
     pub(super) replaced_key: Option<(SigningKey, i64)>,
     pub(super) cluster_id: Uuid,
     pub(super) topic: String,
     pub(super) topic_id: Uuid,
     pub(super) owner: Arc<Session>,
-    /// The owner, the host of the endpoint, and the subscription.
+    /// The identity under which the subscription gets its fair share of the node's resources: its owner, the host of
+    /// its endpoint, and its id.
     pub(super) caller_id: CallerId,
     pub(super) resources: Arc<Resources>,
     pub(super) delivery: Arc<TopicDelivery>,
-    /// When the endpoint last took a record of any partition, in monotonic ms.
+    /// When the endpoint last accepted a record of any partition, in monotonic milliseconds.
     pub(super) succeeded_at: AtomicI64,
 }
 
-/// What the subscriptions of a node share.
+/// The memory, request and thread budgets that all push subscriptions of a node share.
 pub(super) struct Resources {
     pub(super) requests: Arc<Pool>,
-    /// Bytes in requests.
+    /// The memory budget for the records of requests in flight.
     pub(super) bytes: Arc<Pool>,
-    /// Bytes in reads. No request holds them, so endpoints that hang stop no read.
+    /// The memory budget for reads from logs. No request holds any of it, so endpoints that hang do not block reads.
     pub(super) reading: Arc<Pool>,
-    /// Bytes of records that wait for their requests.
+    /// The memory budget for records that wait for their requests.
     pub(super) waiting_bytes: Arc<Pool>,
-    /// Decodes records. Producers have their own threads for that, and never wait behind subscriptions.
+    /// The threads that decode records. Producers have their own threads for that, and never wait behind subscriptions.
     pub(super) decoding: HeavyTasks,
 }
 
@@ -80,7 +81,8 @@ impl Resources {
 }
 
 impl Plan {
-    /// Whether the newest image still lets the plan's records out. The supervisor hears of a change a moment later than clients.
+    /// Whether the newest metadata image still has this revision of the subscription, and still lets its owner read.
+    /// This is checked because the supervisor learns of a change slightly later than clients do.
     pub(super) fn is_in_force(&self, push: &Push) -> bool {
         let image = push.cluster.image();
         let own = &self.subscription;
@@ -97,14 +99,16 @@ impl Plan {
         access == Access::Allowed
     }
 
-    /// Charges the owner for bytes that were read. If it has a quota, returns for how long it has to wait, and its rate.
+    /// Charges bytes that were read against the consumer quota of the subscription's owner. If there is a quota,
+    /// returns the throttle time and the quota's rate.
     pub(super) fn charge(&self, push: &Push, bytes: usize) -> Option<(Duration, f64)> {
         let client = (self.owner.user(), CLIENT_ID);
         push.limits.charge_client(client, QuotaKey::ConsumerByteRate, bytes as f64)
     }
 }
 
-/// Returns why a subscription may not deliver a topic, if there is a reason. The audit log gets the lines of a ShareFetch.
+/// Returns why a subscription may not deliver a topic, or `None` if it may. The permission checks are audited like
+/// those of a ShareFetch.
 pub(super) fn obstacle(push: &Push, image: &Image, subscription: &Subscription, topic: &str) -> Option<String> {
     let settings = match &subscription.settings {
         Ok(settings) => settings,

@@ -14,24 +14,24 @@ use super::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use super::payload::{Message, Payload};
 use crate::push::deliveries::RequestOutcome;
 
-/// A batch on its way.
+/// One attempt to send a batch of records to a subscription's endpoint.
 pub(super) struct PushAttempt<'a> {
     pub(super) source: HeldQueue<'a>,
     pub(super) generation: Generation,
     pub(super) batch: LaneBatch,
-    /// Offsets after the batch that are read with it, if it has to be read.
+    /// The offsets after the batch to read ahead, if the batch's payloads have to be read from the log again.
     pub(super) following: Vec<i64>,
-    /// Once this is set, a request that has not set out stays here.
+    /// Becomes true when the delivery ends. A request that still waits for its budgets is then not sent.
     pub(super) is_ending: watch::Receiver<bool>,
 }
 
-/// What became of an attempt.
+/// The outcome of an attempt to push a batch.
 pub(super) struct Attempted {
     /// The records, without their payloads.
     pub(super) batch: LaneBatch,
-    /// `None` if nothing was sent.
+    /// The outcome of the request, or `Ok(None)` if nothing was sent.
     pub(super) answer: Result<Option<Answer>, QueueError>,
-    /// The payloads of the following records.
+    /// The payloads that were read ahead for the records after the batch, by offset.
     pub(super) following: Vec<(i64, Payload)>,
 }
 
@@ -85,7 +85,8 @@ impl PushAttempt<'_> {
         Ok(Some(answer))
     }
 
-    /// Takes a request and its memory from the budgets. A request that has to wait for them keeps no payloads meanwhile.
+    /// Takes a request slot and the request's memory from the node's budgets. If it has to wait for them, it drops the
+    /// batch's payloads meanwhile. Returns `None` if the delivery ends first.
     async fn take_permits(&mut self) -> Option<(Permit, Permit)> {
         let resources = &self.source.plan.resources;
         let caller_id = self.source.plan.caller_id;

@@ -21,7 +21,8 @@ use crate::push::deliveries::TopicDelivery;
 /// The partitions that this node leads, by topic id.
 type Led = BTreeMap<Uuid, BTreeSet<i32>>;
 
-/// Starts and ends tasks as the image and the leaders change. All of them end when this future is dropped.
+/// Starts and stops the delivery tasks of push subscriptions as the metadata and the partition leaders change. All
+/// tasks end when this future is dropped.
 pub async fn supervise(push: Arc<Push>) {
     let mut supervisor = PushSupervisor::new(Arc::clone(&push));
     loop {
@@ -66,7 +67,8 @@ fn led_partitions(node: &Node, topics: &BTreeMap<Uuid, i32>) -> Led {
 struct PushSupervisor {
     push: Arc<Push>,
     resources: Arc<Resources>,
-    /// By the ids of subscription and topic, from the first partition that this node leads.
+    /// The delivery tasks, by subscription id and topic id. An entry is created once this node leads a partition of the
+    /// topic.
     topics: BTreeMap<(Uuid, Uuid), TopicTasks>,
 }
 
@@ -80,7 +82,8 @@ struct TopicTasks {
     tasks: BTreeMap<i32, OwnedTask>,
 }
 
-/// The versions for which an instruction was checked.
+/// The versions of the subscription, the permissions and `share.version` on which the current instruction of the
+/// delivery tasks is based.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct CheckedVersions {
     /// The revision of the subscription.
@@ -187,7 +190,7 @@ impl TopicTasks {
         })));
     }
 
-    /// Leaves one task for each of these partitions.
+    /// Starts and stops delivery tasks, so that exactly these partitions have one each.
     fn run_for(&mut self, push: &Arc<Push>, partitions: &BTreeSet<i32>) {
         for (partition, _) in self.tasks.extract_if(.., |partition, _| !partitions.contains(partition)) {
             self.delivery.remove_partition(partition);

@@ -51,7 +51,8 @@ fn show_stopped(push: &Push, delivery: &TopicDelivery, partition: i32, why: &str
     delivery.set_state(partition, DeliveryState::Stopped, 0, now_ms);
 }
 
-/// Delivers records until there is a new instruction. After a change, which may be the cure, no record waits out its back-off.
+/// Delivers a partition's records until there is a new instruction. With `is_changed`, pending backoffs are skipped,
+/// because the change of the subscription may have fixed the failures.
 async fn deliver(
     push: &Arc<Push>,
     plan: &Arc<Plan>,
@@ -103,7 +104,7 @@ async fn deliver(
     }
 }
 
-/// The locks of a driver. Dropping it ends them, also when the task is cancelled.
+/// A guard for the record locks of a delivery task. Dropping it releases them, even if the task is cancelled.
 struct Locks {
     queue: Queue,
     holder: Holder,

@@ -17,8 +17,8 @@ use super::sources;
 const STORED: usize = 0;
 /// The index of the digest of a schema's normalized form.
 const NORMALIZED: usize = 1;
-/// The index of the digest of Avro with its references inlined, if it has any, or of Protobuf without the positions of
-/// its maps.
+/// The index of a schema's third digest. For Avro with references, it is the digest with those inlined; for Protobuf,
+/// it ignores the positions of maps.
 const THIRD: usize = 2;
 
 /// What a client sends in order to register, look up or test a schema.

@@ -5,7 +5,8 @@ use serde_json::{Map, Value};
 
 use super::contract::is_empty;
 
-/// Fields of a config in Confluent's registry. Accepting one without its effect could let unchecked or unencrypted data through.
+/// The config fields of Confluent's registry that Highwater does not support. Accepting one without its effect could
+/// let unchecked or unencrypted data through.
 const UNSUPPORTED: [&str; 10] = [
     "alias",
     "aliasForDeks",

@@ -66,13 +66,15 @@ impl Reader {
         CallerId::new(self.session.user(), bytes >= LARGE_SCHEMA_BYTES, name)
     }
 
-    /// Reads the registry from the newest metadata image, after trying to catch up with all commits before the call.
+    /// Tries to catch up with all that the controller had committed before the call, and then switches this reader to
+    /// the node's newest metadata image.
     pub async fn catch_up(&mut self) {
         self.is_current = super::catch_up(&self.schemas.cluster).await;
         self.image = self.schemas.cluster.image();
     }
 
-    /// Reads the registry from the node's current metadata image, without catching up.
+    /// Catches up with the controller, and then runs `answer` on the newest metadata image. If catching up fails, a
+    /// "not found" or "forbidden" result becomes a "no controller" error.
     pub async fn newest<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         self.catch_up().await;
         super::unless_stale(self.is_current, answer(self))
@@ -101,7 +103,8 @@ impl Reader {
         Err(denied(format!("subject {subject} has the ACLs of a topic: {message}")))
     }
 
-    /// Checks the right to change a context, or to choose an id.
+    /// Checks that the user has ALTER_CONFIGS on the cluster, which is needed to change a context or to choose a schema
+    /// id.
     pub(crate) fn require_cluster(&self) -> Result<(), RegistryError> {
         let operation = Operation::AlterConfigs;
         let cluster = Resource::Cluster;
@@ -116,7 +119,8 @@ impl Reader {
         self.require(Operation::Describe, self.visible_user([name]).unwrap_or(&name.subject))
     }
 
-    /// Finds a schema with its context and id. For a GUID, `context` is only the first choice.
+    /// Finds a schema that the user may see, and returns its context, its id and the schema. For a GUID, `context` is
+    /// preferred, but other contexts are searched too.
     pub fn schema<'a>(
         &'a self,
         context: &'a str,

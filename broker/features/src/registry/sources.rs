@@ -8,8 +8,8 @@ use highwater_schema::limits::{NESTING, SOURCES};
 
 use super::service::invalid_schema;
 
-/// Returns the schemas that these references lead to, each name once, and after the schemas that it references. If a
-/// name leads to several versions of a subject, the first counts, as in Java's client and in ours.
+/// Returns all schemas that these references lead to, each name once, with dependencies first. If a name resolves to
+/// several versions of a subject, the first is used, as in the Java client and in Highwater's.
 pub(super) fn collect<'a>(
     registry: &'a Registry,
     references: &'a [Reference],
@@ -35,7 +35,8 @@ pub(super) fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) ->
     (seen.len() > by_name.len()).then(|| by_name.into_iter().map(|(name, (_, text))| Source { name, text }).collect())
 }
 
-/// Checks that no name leads to two texts. Every change of an Avro type changes its bytes, and Python's client takes the last.
+/// Checks that no name in a schema's transitive references resolves to two different schema texts. Every change of an
+/// Avro type changes its encoding, and the Python client would use the last version.
 pub(super) fn check_one_version_each(registry: &Registry, references: &[Reference]) -> Result<(), RegistryError> {
     Walk { registry, versions_may_differ: false, seen: HashMap::new(), sources: Vec::new() }.visit(references, 1)
 }

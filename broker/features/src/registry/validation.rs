@@ -16,7 +16,7 @@ use super::limits::SORTED_RECORDS;
 use super::service::Schemas;
 use crate::registry::cache::SchemaCache;
 
-/// The id of a schema, and the payload.
+/// A record's key or value, split into its schema id and its payload.
 pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 
 /// Why a batch fails schema validation.

@@ -169,7 +169,8 @@ pub fn max_bytes(schemas: &Schemas) -> u64 {
     schemas.cluster.node().setting(REGISTRY_MAX_BYTES).unsigned_abs()
 }
 
-/// Returns whether the controller has stored the edit. Either way, the node's image is then as new as the controller's was.
+/// Sends a registry edit to the controller. Returns whether it was stored, or `false` after a conflict with another
+/// edit. Either way, the node's image is then as new as the controller's was.
 async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, RegistryError> {
     let schemas = &reader.schemas;
     let resource = format!("subject:{}", edit.subject);

@@ -51,16 +51,19 @@ pub const SETTLE_RECORDS: usize = 10_000;
 pub(super) const FAILED_RANGES_BYTES: usize = 16 << 20;
 /// How long a request waits for the access test of an object storage bucket.
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
-/// A fetch that waits for the bucket pauses if one pass over its partitions has taken longer than this.
+/// If one pass over a fetch's partitions takes longer than this, the fetch pauses before its next pass while it waits
+/// for the bucket. So a fetch of thousands of partitions does not reread them all for each downloaded block.
 pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
-/// The memory that the decoded names and lists of a request may always take.
+/// The memory that decoding a request may always allocate for its strings and arrays, even when the node is short of
+/// memory.
 pub(super) const LEAST_DECODED_BYTES: usize = 4 << 20;
 /// Beyond [`LEAST_DECODED_BYTES`], each decoded byte of a request needs this many bytes of free memory, for the
 /// handler's copies and its response.
 pub(super) const DECODED_MEMORY_FACTOR: usize = 6;
 /// A response that can be made smaller waits for this much memory, and takes more only if it is free.
 pub(super) const LEAST_RESPONSE_BYTES: usize = 1 << 20;
-/// The working memory of a fetch for each byte of its request. A partition has at least 16 bytes there, and needs about 500 here.
+/// The working memory that a fetch reserves for each byte of its request. A partition takes at least 16 bytes in the
+/// request, and about 500 bytes while the fetch is handled.
 pub(super) const FETCH_MEMORY_FACTOR: usize = 32;
 /// Maximum delay of an empty fetch response when there is no memory to let the fetch wait for records.
 pub(super) const POLLING_PAUSE: Duration = Duration::from_millis(500);

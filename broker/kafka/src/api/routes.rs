@@ -11,7 +11,8 @@ use super::{
     access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
 };
 
-/// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
+/// Builds the table of API routes from lines of the form `key => wrapper(handler) [permissions that the handler may
+/// check];`.
 macro_rules! routes {
     ($($key:ident => $call:ident($handler:path) [$($operation:ident $resource:ident),*];)*) => {
         &[$(ApiRoute {

@@ -80,7 +80,8 @@ impl DeadLetterWriter {
         }
     }
 
-    /// Returns whether a queue's task has to look again. If not, the queue no longer has a task.
+    /// Returns whether new dead letters were announced for a queue since its writer task last checked, and clears that
+    /// flag. If there are none, the task is unregistered and has to end.
     fn is_announced(&self, id: &Arc<QueueId>) -> bool {
         let mut busy = self.busy.lock();
         let is_announced = busy.get_mut(id).is_some_and(std::mem::take);
@@ -90,7 +91,8 @@ impl DeadLetterWriter {
         is_announced
     }
 
-    /// Writes letters until the queue has none, or is led elsewhere. After an error, the queue announces them again.
+    /// Writes a queue's dead letters until it has none left, or another node leads it. If this ends with an error, the
+    /// queue announces the remaining letters again.
     async fn write_all(&self, queue: &Queue) {
         let mut failures = 0;
         while let Ok(Some(letters)) = queue.dead_letters().await {

@@ -16,7 +16,8 @@ use highwater_services::queue::limits::{LARGEST_LETTER_BYTES, QUEUE_DECODE_BYTES
 use super::destination::DeadLetterTopic;
 use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 
-/// How often a record is in memory on its way into the topic of dead letters: in a batch, a request, and the node's buffer.
+/// The number of copies of a record that are in memory while it is written as a dead letter: in a batch, in a request,
+/// and in the node's buffer.
 const COPIES_OF_LETTER: usize = 3;
 
 /// The copy of the failed record that a dead letter can include.
@@ -106,8 +107,8 @@ pub(super) fn build(
         .header(letter::IS_COPY, has_copy.to_string())
 }
 
-/// Returns a copy for each of the first of these ascending offsets: at least one, and as many as one write takes. Fails only
-/// for lack of memory.
+/// Copies the records at these ascending offsets out of a batch. It may stop early at the size limit of one write, but
+/// returns at least one result. Fails only for lack of memory.
 fn find(batch: Option<Batch>, offsets: &[i64], limit: usize) -> Result<Vec<RecordCopy>, RecordsError> {
     let mut copies = Vec::new();
     match batch.map(|batch| copy_records(&batch, offsets, limit, &mut copies)) {

@@ -21,7 +21,7 @@ pub(super) struct Connections {
     /// The list of nodes that the connections were last updated for.
     listed: NodeAddresses,
     tasks: BTreeMap<i32, (PeerAddress, JoinSet<()>)>,
-    /// The address at which a single node starts to listen once it has a peer, if it could not at its start.
+    /// The peer address of a single node that could not listen on it at startup. The node binds it once it has a peer.
     unbound: Option<String>,
     listening: JoinSet<()>,
 }

@@ -17,7 +17,8 @@ use super::hello::{Hello, Welcome};
 const REACH_WAIT: Duration = Duration::from_secs(1);
 /// How often a waiting handshake checks whether this node has reached its sender.
 const REACH_CHECK: Duration = Duration::from_millis(10);
-/// A heartbeat that arrives this long after the handshake was not sent before a restart.
+/// If a node's known process is still heard from this long after another process has connected with the same node id,
+/// both are running. An earlier heartbeat may have been sent just before a restart.
 const LATE_HEARTBEAT_MS: u64 = 500;
 
 /// Advice for the operator when two processes run with copies of one node's data directory.

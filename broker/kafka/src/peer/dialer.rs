@@ -21,7 +21,8 @@ use super::tls::{self, Packets, PeerStream, PeerTls, Protocol};
 
 /// Time limit for connecting to one address, with all handshakes.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the address that a node has connected from stands in for its name. Kubernetes caches names for 30 s, often twice.
+/// How long the IP address that a peer has connected from is used in addition to the DNS result for its name.
+/// Kubernetes caches DNS records for 30 s, often at two levels.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(75);
 
 /// Opens connections to one other node.
@@ -43,14 +44,16 @@ impl Dialer {
         Self { to, tls, resolver, reached_at: Mutex::default(), source: Mutex::default(), outdated: Notify::new() }
     }
 
-    /// Notes where an accepted connection of the node has come from. A node that is listed by its address is dialed only there.
+    /// Records the IP address that an incoming connection of the peer came from, as a fallback for stale DNS. It is
+    /// ignored if the peer is configured by IP address, since it is then dialed only there.
     pub(super) fn note_source(&self, host: IpAddr) {
         if self.to.host.parse::<IpAddr>().is_err() {
             *self.source.lock() = Some((host.to_canonical(), Instant::now()));
         }
     }
 
-    /// Whether the node was last reached at the address that it has connected from, and DNS does not have that one yet.
+    /// Returns whether DNS is stale for the peer: it was last reached at the address that it has connected from, and
+    /// its name does not resolve to that address yet.
     pub(super) async fn awaits_dns(&self) -> bool {
         let resolved = self.resolver.addresses().await.unwrap_or_default();
         self.source_beside(&resolved).is_some_and(|source| *self.reached_at.lock() == Some(source))
@@ -121,7 +124,7 @@ impl Dialer {
     }
 }
 
-/// Makes the handshake. Returns the id of the node that has accepted it, if that node names it.
+/// Sends the handshake and reads the reply. Returns the id of the node that has accepted it, if the reply includes one.
 async fn greet(stream: &mut PeerStream, hello: &Hello) -> io::Result<Option<i32>> {
     stream.write_all(MAGIC).await?;
     write_message(stream, hello).await?;

@@ -35,7 +35,7 @@ pub(super) struct Hello {
     /// The id of the node that the sender wants to reach. Older releases omit it.
     #[prost(int32, optional, tag = "5")]
     to: Option<i32>,
-    /// How release 0.3 says that `lane_number` is 0.
+    /// Whether `lane_number` is 0. Release 0.3 sends only this flag.
     #[prost(bool, tag = "6")]
     is_first_lane: bool,
     #[prost(uint32, optional, tag = "7")]
@@ -92,7 +92,8 @@ pub(super) struct OtherCluster {
 }
 
 impl Welcome {
-    /// Returns the answer of this node. A rejection names its cluster too, so that the other node can report a second cluster.
+    /// Builds this node's reply to a handshake. A rejection includes the cluster id too, so that the other node can
+    /// report a second cluster.
     pub(super) fn of(port: &PeerPort, rejection: String) -> Self {
         let mut welcome = Self { rejection, node_id: Some(port.own), ..Self::default() };
         if let Some(cluster) = port.serving_node() {
@@ -140,7 +141,8 @@ impl Hello {
         }
     }
 
-    /// Returns the connecting node, if it wants to reach this one. Its certificate, if it has one, must name its host.
+    /// Returns the identity of the connecting node, if its handshake is addressed to this node. If it has a
+    /// certificate, that must name its host.
     pub(super) fn caller(&self, port: &PeerPort, stream: &PeerStream) -> Option<Caller> {
         let own = port.own;
         let address = PeerAddress::parse(self.node_id, &self.address).ok();

@@ -94,7 +94,8 @@ async fn serve_connection(
     }
 }
 
-/// Gives a connection to the gRPC server. Without a certificate, only its first request shows that it comes from a node.
+/// Hands a connection to the gRPC server. A connection without a certificate counts as unidentified, and can be
+/// evicted, until its first request shows that it comes from a node.
 async fn pass_to_grpc(
     stream: PeerStream,
     stranger: Arc<Stranger>,

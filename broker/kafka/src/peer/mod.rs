@@ -48,7 +48,7 @@ const FORMATION_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// failure, the kernel would wait about as long as the failure lasted before it retransmits.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Disables delays, and detects dead connections.
+/// Sets `TCP_NODELAY` on a peer connection, and enables keepalive and a retransmission timeout to detect a dead peer.
 fn set_socket_options(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     platform::limit_retransmission(stream, PEER_TIMEOUT)?;
@@ -114,7 +114,8 @@ impl PeerPort {
         }
     }
 
-    /// Accepts connections of other nodes. They are answered once this node has state to share.
+    /// Starts the task that accepts connections from other nodes. They get answers once this node has started to form a
+    /// cluster, or is running.
     pub fn listen(&self, socket: TcpListener) -> JoinHandle<()> {
         tokio::spawn(incoming::listen(socket, self.clone()))
     }
@@ -134,8 +135,8 @@ impl PeerPort {
         self.has_had_peers.load(Ordering::Acquire)
     }
 
-    /// Whether a node of another cluster is trusted to stop this one: it has a certificate, or clients need no
-    /// authentication, so anybody could do worse anyway.
+    /// Returns whether a node of another cluster is trusted enough to make this node stop. It is if it has a
+    /// certificate, or if clients need no authentication, in which case anybody could do worse anyway.
     fn trusts(&self, has_certificate: bool) -> bool {
         has_certificate || !self.requires_logins
     }
@@ -166,8 +167,8 @@ impl PeerPort {
         }
     }
 
-    /// Waits until the nodes have formed a cluster, this one has joined theirs, or it is to form one alone. Returns the nodes that it
-    /// knows then.
+    /// Waits until this node has formed a cluster with the others, has joined their cluster, or has decided to form one
+    /// alone. Returns the addresses of the nodes known at that point, by node id.
     pub async fn form(&self, mut formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
         let others: Vec<i32> = formation.others().collect();
         let mut nodes = formation.node_addresses().clone();
@@ -232,7 +233,8 @@ impl PeerPort {
         }
     }
 
-    /// Connects a running node with its peers. A single node that does not listen yet does so at `unbound` once it has one.
+    /// Connects a running node to its peers. A single node that is not listening yet binds the address `unbound` once
+    /// it has a peer.
     pub fn connect(&self, cluster: Cluster, unbound: Option<String>) -> [JoinHandle<()>; 2] {
         self.peers.set_cluster(cluster.node().identity().cluster_id);
         self.peers.set_sender(self.own, cluster.node().incarnation());

@@ -143,8 +143,9 @@ async fn watch_dns(dialer: &Dialer, cluster: &Cluster) -> Infallible {
     std::future::pending().await
 }
 
-/// Continues writes that found the socket full, until the connection ends or this node has a new certificate, which is the error
-/// `Interrupted`. The other node sends nothing on the connection.
+/// Drives an outgoing peer connection, and resumes writes whenever a full socket becomes writable again. Returns the
+/// error that ends the connection, which is `Interrupted` if this node has a new certificate. The peer sends nothing on
+/// this connection.
 async fn write(link: &PeerLink, stream: PeerStream, mut renewals: Option<watch::Receiver<()>>) -> io::Error {
     let (stream, tls) = stream.into_parts();
     let stream = Arc::new(stream);

@@ -88,7 +88,7 @@ impl PeerClients {
         self.channels.read().get(&node_id).map(|(dialer, _)| Arc::clone(dialer))
     }
 
-    /// Connects again whenever this node has a new certificate.
+    /// Recreates all gRPC channels whenever this node's certificate is renewed.
     pub(super) async fn renew(self: Arc<Self>) {
         let Some(mut renewals) = self.tls.as_ref().map(|tls| tls.certificate.renewals()) else { return };
         while renewals.changed().await.is_ok() {
@@ -160,7 +160,7 @@ fn channel(dialer: &Arc<Dialer>) -> Option<(i32, (Arc<Dialer>, Channel))> {
     Some((dialer.to.node_id, (Arc::clone(dialer), endpoint.connect_with_connector_lazy(connector))))
 }
 
-/// Gives a gRPC client its connections.
+/// The connector that a gRPC channel calls to open a connection to a peer.
 struct Connector(Box<dyn FnMut() -> BoxedFuture<io::Result<PeerStream>> + Send>);
 
 impl Service<http::Uri> for Connector {

@@ -162,7 +162,8 @@ impl PeerStream {
 }
 
 impl PeerTls {
-    /// Makes a TLS connection of an accepted socket, and finds out who is at the other end.
+    /// Performs the server side of the TLS handshake on an accepted socket, and determines which node ids the peer's
+    /// certificate allows.
     pub(super) async fn accept(&self, socket: TcpStream) -> io::Result<(PeerStream, Protocol)> {
         let mut config = ServerConfig::clone(&self.certificate.current());
         config.alpn_protocols = vec![Protocol::Frames.name(), Protocol::Grpc.name()];
@@ -180,7 +181,7 @@ impl PeerTls {
         Ok((PeerStream::new(transport, SenderIds { ids: Some(ids.into()), certificate }), protocol))
     }
 
-    /// Makes a TLS connection to a node, and checks that it is this node.
+    /// Performs the client side of the TLS handshake, and checks that the peer's certificate names the node `to`.
     async fn connect(&self, to: &PeerAddress, socket: TcpStream, protocol: Protocol) -> io::Result<PeerStream> {
         let config = self.certificate.for_connecting().ok_or_else(|| io::Error::other("there is no CA for nodes"))?;
         let mut config = rustls::ClientConfig::clone(&config);

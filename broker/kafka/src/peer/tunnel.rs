@@ -42,8 +42,8 @@ struct TunnelGroups {
     names: Vec<String>,
 }
 
-/// What follows a [`Welcome`](super::hello::Welcome) without a rejection. An older release takes the connection for one with Raft's messages, and
-/// sends nothing more.
+/// The reply to a tunnel request, which follows an accepting [`Welcome`](super::hello::Welcome). An older release never
+/// sends it, because it treats the connection as one for Raft messages.
 #[derive(Clone, PartialEq, Message)]
 struct TunnelAnswer {
     #[prost(string, tag = "1")]

@@ -50,7 +50,7 @@ impl ClosedPorts {
     }
 }
 
-/// Returns a socket if its own end has one of these addresses.
+/// Returns a duplicate of the file descriptor `number`, if it is a socket whose local address is one of `addresses`.
 fn socket_at(number: RawFd, addresses: &[SocketAddr]) -> Option<Socket> {
     // The number may go to another socket at any time. A duplicate stays the one that is checked.
     let duplicate = FileDescriptor::dup(&number).ok()?.as_file().ok()?;

@@ -45,7 +45,7 @@ pub(crate) enum LoginError {
     RejectedBefore,
 }
 
-/// Why a message ends a login, and whose login that was.
+/// A failed SASL login: the reason, and the user who tried to log in.
 pub(crate) struct SaslFailure {
     /// The user that the client claims to be, if it has named one.
     pub(crate) user: Option<String>,
@@ -208,7 +208,8 @@ async fn token(server: &Server, settings: &LoginSettings, message: &[u8]) -> Res
     Ok(SaslStep::Done { message: Vec::new(), user: token.user, proof, lifetime: Some(token.lifetime) })
 }
 
-/// Returns the user that the client wants to be, if it names one, and the token. Extensions have no meaning here.
+/// Parses the client's OAUTHBEARER message into the optional authorization identity and the token. SASL extensions are
+/// ignored.
 fn parse_token(message: &str) -> Option<(Option<String>, &str)> {
     let (header, pairs) = message.strip_suffix("\x01\x01")?.split_once('\x01')?;
     let other = match header.strip_prefix("n,")?.strip_suffix(',')? {

@@ -143,7 +143,8 @@ pub(super) async fn prepare(
     }
 }
 
-/// Checks a login that has no connection of its own, within the same limits. Returns nothing if too many are in progress.
+/// Runs `check` for a login over HTTP, under the same limits and timeout as the logins of Kafka connections. Returns
+/// `None` if too many logins are in progress, or if the check times out.
 pub async fn attempt_login<T, E>(
     entrance: &Entrance,
     address: IpAddr,

@@ -22,11 +22,13 @@ pub const READ_STALL_BYTES: usize = 64 * 15;
 pub const MEMORY_WAIT: Duration = Duration::from_secs(5);
 /// How many connections may wait for request memory while memory is short. Further ones are closed.
 pub(super) const MEMORY_WAITERS: usize = 512;
-/// How long a request that is larger than its pool waits for the other such requests. Clients give up after this time.
+/// How long a request that is too large for the request memory pool waits for other oversized requests to free their
+/// memory. Clients time out after this long.
 pub(super) const LARGE_REQUEST_WAIT: Duration = Duration::from_secs(30);
 /// How long a connection beyond the limits may take to show that it comes from the command line.
 pub(super) const OPERATOR_WAIT: Duration = Duration::from_secs(1);
-/// After this time, a new connection may evict one beyond the limits that has not identified itself.
+/// How long a connection that exceeds the connection limits keeps its socket slot without identifying itself as an
+/// operator's. After that, a new connection may evict it.
 pub(super) const OPERATOR_GRACE: Duration = Duration::from_millis(250);
 /// A connection's empty buffer is freed after this time.
 pub(super) const IDLE_BUFFER: Duration = Duration::from_secs(1);

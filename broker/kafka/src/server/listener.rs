@@ -145,8 +145,9 @@ impl NewConnection {
     }
 }
 
-/// Counts a new connection against all limits, and returns how long it has to wait. The inner error is for a connection beyond the
-/// limits that may still come from an operator.
+/// Counts a new connection against the connection limits, and returns its claim and the delay that the connection rate
+/// quota imposes. The outer error rejects the connection. The inner error means that it exceeds a limit, but may still
+/// be admitted if it comes from an operator.
 fn admit(
     server: &Server,
     stream: &TcpStream,
@@ -174,7 +175,7 @@ fn report_rejection(server: &Server, client: SocketAddr, limit: &ConnectionLimit
     tracing::warn!(%client, %reason, "too many connections; closed a new one");
 }
 
-/// Returns the client of a connection that opens now.
+/// Creates the `RemoteClient` for a new connection, with the current time and the next connection number.
 pub(super) fn new_client(server: &Server, address: SocketAddr, listener: usize) -> RemoteClient {
     let connection = Connection { opened: server.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
     RemoteClient { address, connection, listener, reached_at: None, has_fetched: false, is_delegated: false }
@@ -217,14 +218,15 @@ impl Drop for ConnectionSlot {
     }
 }
 
-/// Starts to listen. A loopback socket gets its congestion control first: a connection that began with BBR keeps pacing its packets,
-/// which costs a timer for each.
+/// Starts to listen on a socket. On loopback, the congestion control algorithm is chosen first, because a connection
+/// that began with BBR keeps pacing its packets, which costs a timer for each.
 pub fn listen(socket: TcpSocket) -> std::io::Result<TcpListener> {
     avoid_pacing(&socket, socket.local_addr()?.ip());
     socket.listen(LISTEN_BACKLOG)
 }
 
-/// Disables delays for small responses, and chooses the cheapest congestion control on loopback. Failures do no harm.
+/// Sets `TCP_NODELAY`, so that small responses are not delayed, and chooses the cheapest congestion control on
+/// loopback. Failures are harmless.
 fn set_socket_options(stream: &TcpStream, address: IpAddr) {
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "failed to set TCP_NODELAY");

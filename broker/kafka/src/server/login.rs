@@ -80,7 +80,7 @@ impl FailedLogin {
     }
 }
 
-/// Reports a successful login, if the audit log has them.
+/// Writes a successful login to the audit log, if that is configured to record logins.
 pub(super) fn report_success(server: &Server, client: RemoteClient, session: &Session) {
     if server.security().audit().settings.has_logins {
         let event = event(client, Some(session.principal.clone()), Some(session.proven_by()))
@@ -89,7 +89,8 @@ pub(super) fn report_success(server: &Server, client: RemoteClient, session: &Se
     }
 }
 
-/// Reports a single sign-on, by its user and that user's name, or by the reason for its failure.
+/// Records a single sign-on in the metrics and the audit log. `outcome` has the user and their display name, or the
+/// reason for the failure.
 pub fn report_sign_on(server: &Server, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
     let mechanism = SaslMechanism::OauthBearer.name();
     server.telemetry().metrics().count_login(mechanism, if outcome.is_ok() { "ok" } else { "rejected" });
@@ -162,8 +163,8 @@ pub(super) async fn log_in(
     Err(HandshakeError::TooManyRequests)
 }
 
-/// Checks a login of a single message at one listener after the other, and reports its outcome. Returns the client, and how long
-/// the login lasts.
+/// Authenticates a single SASL message against the settings of each listener until one accepts it, and reports the
+/// outcome. Returns the client's session and its lifetime, or `None` if the login fails.
 pub async fn log_in_at_once(
     server: &Server,
     address: SocketAddr,

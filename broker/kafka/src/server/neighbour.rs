@@ -8,7 +8,8 @@ use tokio::net::TcpStream;
 /// The kernel's table of IPv4 routes.
 const ROUTES: &str = "/proc/net/route";
 
-/// Returns the address that a client connected to, if the client is on another host of a local network.
+/// Returns the local address that a client has connected to, if the client is on another host of a directly attached
+/// IPv4 network.
 pub(crate) fn reached_address(stream: &TcpStream, client: SocketAddr) -> Option<SocketAddr> {
     let local = stream.local_addr().ok()?;
     let IpAddr::V4(here) = local.ip().to_canonical() else { return None };

@@ -17,7 +17,7 @@ use super::limits::OPERATOR_WAIT;
 use super::neighbour;
 use super::transport::Transport;
 
-/// The length of a request, its key, its version and its correlation id.
+/// The number of bytes in a request frame before the client id: length, API key, version and correlation id.
 const BYTES_BEFORE_CLIENT_ID: usize = 12;
 
 /// Whether a client runs on the host of this node or of another one. The host of a container connects from its gateway.

@@ -17,7 +17,7 @@ use super::handshake::BoundedStream;
 use super::limits::TLS_WRITE_BYTES;
 use crate::api::request::response::{self, Response};
 
-/// The client's end of a connection.
+/// The broker's stream to a client: a plain socket, TLS, or an internal connection on behalf of an HTTP caller.
 pub(crate) enum Transport {
     Plain(ClientSocket),
     Tls(Box<TlsTransport>),

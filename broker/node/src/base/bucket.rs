@@ -54,7 +54,7 @@ pub trait Bucket: Send + Sync {
     /// Lists the objects below a folder, at any depth, in any order. `folder` has no `/` at its end; an empty one is
     /// the whole bucket.
     fn list(&self, folder: &str) -> BucketReply<Vec<Listed>>;
-    /// Lists the names of the folders directly below one.
+    /// Lists the names of the folders directly below `folder`.
     fn list_folders(&self, folder: &str) -> BucketReply<Vec<String>>;
     /// Deletes objects. One that is missing counts as deleted.
     fn delete(&self, keys: Vec<String>) -> BucketReply<()>;

@@ -23,8 +23,8 @@ pub struct Clock {
     pub dispute_ms: i64,
 }
 
-/// The time on which most nodes agree, and the range of the other nodes' clocks. These run with the monotonic clock, so
-/// a jump of the host's clock never reaches a decision.
+/// The wall-clock time on which a majority of nodes agree, and the earliest and latest clock of the peers. All three
+/// advance with the monotonic clock, so a jump of the host's clock never affects a decision.
 #[derive(Debug, Default)]
 pub struct MajorityTime {
     pub(crate) majority: SharedBase,
@@ -32,17 +32,18 @@ pub struct MajorityTime {
     pub(crate) latest_peer: SharedBase,
 }
 
-/// A [`ClockBase`] that all threads read, if it is known.
+/// An optional [`ClockBase`] in an atomic, so that all threads can read it without a lock.
 #[derive(Debug)]
 pub(crate) struct SharedBase(AtomicI64);
 
-/// A wall clock, as what it showed when this node's monotonic clock was at 0. This changes only if it jumps or drifts.
+/// A wall clock, represented by the time that it showed when this node's monotonic clock was 0. The value changes only
+/// if the wall clock jumps or drifts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct ClockBase(i64);
 
 impl Clock {
-    /// Returns the time by which data expires. What is stamped with `wall` and expires by this is never deleted early,
-    /// whichever clock is right.
+    /// Returns the earliest time that may be correct, which is the time to use for expiry. Data that is stamped with
+    /// `wall` and expires by this time is never deleted early, whichever node's clock is right.
     pub fn earliest(self) -> Timestamp {
         Timestamp(self.wall.0.saturating_sub(self.dispute_ms))
     }
@@ -65,7 +66,8 @@ impl Clock {
 }
 
 impl MajorityTime {
-    /// Turns a reading of the host's clocks into the time that the node decides by.
+    /// Converts a reading of the host's clocks into the time that the node uses. If the host's wall clock is far off,
+    /// the majority's time replaces it, or the latest clock if there is no majority.
     pub fn correct(&self, now: Monotonic, host_wall: Timestamp) -> Clock {
         let host = ClockBase::of(host_wall, now);
         let (earliest, latest) = match self.majority.get() {
@@ -96,7 +98,7 @@ impl SharedBase {
         (base != UNKNOWN).then_some(ClockBase(base))
     }
 
-    /// Takes a new value, unless it is very near to the old one.
+    /// Stores a new value, unless it differs from the old one by less than `CLOCK_STEP_MS`.
     pub(crate) fn adjust(&self, base: Option<ClockBase>) {
         let step_ms = base.zip(self.get()).map(|(new, old)| new.distance_ms(old));
         if step_ms.is_none_or(|step_ms| step_ms >= CLOCK_STEP_MS) {

@@ -6,7 +6,8 @@ use parking_lot::Mutex;
 
 use crate::base::outbox::Outbox;
 
-/// Reads entries, and returns them on their way to the replica.
+/// A deferred disk read of entries for a lagging follower. It returns the entries, ready to be delivered to the leading
+/// replica.
 pub(crate) type ColdRead = Box<dyn FnOnce() -> ColdEntries + Send>;
 
 type Delivery = Box<dyn FnOnce(&mut dyn Outbox) + Send>;
@@ -21,7 +22,7 @@ impl ColdEntries {
     }
 }
 
-/// The reads that wait, oldest first.
+/// The queue of disk reads for lagging followers, oldest first.
 #[derive(Default)]
 pub(crate) struct ColdReads(Mutex<VecDeque<ColdRead>>);
 

@@ -17,7 +17,7 @@ use crate::limits::POSTPONED_TICKS;
 
 /// Something that has a deadline.
 pub(crate) trait DeadlineTarget: Send + Sync {
-    /// Whether [`Self::expire`] would have to wait, and with it all other targets.
+    /// Whether [`Self::expire`] would block now, which would delay the deadlines of all other targets.
     fn is_blocked(&self) -> bool;
     fn expire(self: Arc<Self>, clock: Clock, outbox: &mut dyn Outbox);
 }
@@ -63,7 +63,7 @@ impl Deadlines {
         self.0.lock().postponed = postponed;
     }
 
-    /// The most calls in a row that a target has missed until now.
+    /// Returns the largest number of consecutive ticks that any currently blocked target has missed.
     pub(crate) fn missed_ticks(&self) -> u32 {
         self.0.lock().postponed.values().map(|(missed, _)| *missed).max().unwrap_or(0)
     }

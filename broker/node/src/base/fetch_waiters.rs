@@ -28,8 +28,8 @@ pub struct FetchWaiter {
     changed: Mutex<Vec<usize>>,
 }
 
-/// A waiter's interest in one partition. It reports the first change, and counts bytes until the waiter has enough.
-/// Dropping it ends it.
+/// The subscription of a waiting fetch to one partition. It reports the partition's first change, and counts new bytes
+/// until the fetch has enough. Dropping it unsubscribes.
 pub struct Watch {
     waiter: Arc<FetchWaiter>,
     number: usize,
@@ -70,14 +70,15 @@ impl FetchWaiter {
         self.waker.wake();
     }
 
-    /// Counts bytes and returns whether they were the last missing ones.
+    /// Subtracts `bytes` from the bytes that the fetch still waits for. Returns whether this call has reached the
+    /// fetch's minimum.
     fn count(&self, bytes: i64) -> bool {
         let before = self.missing.fetch_sub(bytes, Ordering::AcqRel);
         before > 0 && before <= bytes
     }
 
-    /// Counts new readable bytes, of which `stable` are so for consumers of committed records. Returns whether it still
-    /// waits.
+    /// Counts newly readable bytes, and wakes the fetch if it has enough. A `read_committed` fetch counts `stable`
+    /// instead of `bytes`. Returns whether the fetch still waits.
     fn add_bytes(self: &Arc<Self>, bytes: i64, stable: i64, outbox: &mut dyn Outbox) -> bool {
         // Bytes of an open transaction wake no consumer of committed records (transaction rule 13).
         let readable = if self.reads_committed { stable } else { bytes };
@@ -126,9 +127,10 @@ pub struct FetchWaiters(Mutex<WaiterList>);
 struct WaiterList {
     waiters: Vec<Weak<FetchWaiter>>,
     watches: Vec<Weak<Watch>>,
-    /// Number of both left after dropped ones were last removed.
+    /// The number of waiters and watches that were left after the dropped ones were last removed.
     live_after_pruning: usize,
-    /// For how many more ticks the last waiter counts as a consumer, which may fetch again.
+    /// The number of further ticks for which the partition counts as having a consumer. Each new waiter resets it,
+    /// because its client may fetch again.
     consumer_ticks: u32,
 }
 
@@ -136,14 +138,16 @@ struct WaiterList {
 const PRUNE_THRESHOLD: usize = 16;
 
 impl FetchWaiters {
-    /// Counts bytes that become readable here from now on.
+    /// Registers a waiting fetch, so that the bytes that become readable in this partition from now on count towards
+    /// its minimum.
     pub fn register(&self, waiter: &Arc<FetchWaiter>) {
         let mut waiting = self.0.lock();
         waiting.prepare_addition();
         waiting.waiters.push(Arc::downgrade(waiter));
     }
 
-    /// Tells a waiter under this number of the next change of the view, the leadership or the acknowledged end.
+    /// Subscribes a waiting fetch to the next change of the partition's view, leadership or acknowledged end. The
+    /// change is reported to `waiter` as `number`.
     pub fn watch(&self, waiter: &Arc<FetchWaiter>, number: usize) -> Arc<Watch> {
         let watch = Arc::new(Watch { waiter: Arc::clone(waiter), number, has_reported: AtomicBool::new(false) });
         let mut waiting = self.0.lock();

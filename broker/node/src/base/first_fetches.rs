@@ -21,7 +21,8 @@ struct FirstFetch {
 }
 
 impl FirstFetches {
-    /// Remembers the offset, unless this connection has fetched before.
+    /// Records the offset of a connection's first fetch. Does nothing if the connection has fetched before, or the
+    /// table is full.
     pub fn note(&self, connection: Weak<dyn Send + Sync>, offset: Offset, client: impl FnOnce() -> ClientDigest) {
         let mut fetches = self.0.lock();
         if fetches.iter().any(|fetch| fetch.connection.ptr_eq(&connection)) {
@@ -33,8 +34,8 @@ impl FirstFetches {
         }
     }
 
-    /// Returns the lowest offset at which a client began, or 0 if it has not fetched. `None` if there was no room to
-    /// note that.
+    /// Returns the lowest offset at which an open connection of a client began to fetch, or 0 if it has not fetched.
+    /// Returns `None` if the client is not listed and the table is full, so that its fetch may not have been recorded.
     pub(crate) fn start_of(&self, client: ClientDigest) -> Option<Offset> {
         let mut fetches = self.0.lock();
         fetches.retain(FirstFetch::is_connected);

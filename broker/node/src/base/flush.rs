@@ -27,8 +27,8 @@ use crate::error::{Fatal, ReplicaError};
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
-    /// Leaves in its mailbox that all Readys up to this number are durable. `has_truncation` says whether the record of
-    /// a truncation is, too.
+    /// Reports to the replica's mailbox that all Readys up to the number `ready` are durable. `has_truncation` says
+    /// whether the journal record of a truncation is durable, too.
     fn flushed(&self, ready: u64, has_truncation: bool);
     /// Lets the replica act on the flush that was reported to it.
     fn step_after_flush(self: Arc<Self>, outbox: &mut dyn Outbox);
@@ -81,7 +81,7 @@ pub struct FlushReport {
     pub segments_synced: usize,
     synced: SyncedBytes,
     silence: Duration,
-    /// The bytes that were queued at its end.
+    /// The bytes that were queued for the next flush when this flush ended.
     waiting_bytes: usize,
 }
 
@@ -111,7 +111,7 @@ pub(crate) struct FlushQueue {
     bytes: AtomicUsize,
     /// The bytes of all requests so far.
     appended_bytes: AtomicU64,
-    /// When that count last passed a multiple of [`SILENCE_BYTES`].
+    /// When `appended_bytes` last passed a multiple of [`SILENCE_BYTES`].
     silent_since: Mutex<Duration>,
     scheduler: Arc<dyn Scheduler>,
     /// Held while a flush runs.
@@ -269,7 +269,8 @@ impl FlushQueue {
         Ok(Some(report))
     }
 
-    /// Takes all requests of a log or none, so that its changes keep their order.
+    /// Removes and returns the queued requests of logs with few bytes, if the next flush will sync segments. It takes
+    /// all requests of a log or none, so that the log's changes keep their order.
     fn take_small_logs(&self, store: &Store) -> Vec<FlushRequest> {
         let plan = store.journal_queue().policy().plan_flush(self.scheduler.now());
         if !plan.is_syncing() {
@@ -285,7 +286,7 @@ impl FlushQueue {
         waiting.extract_if(.., |request| (1..limit).contains(&bytes_by_log[&request.log.id()])).collect()
     }
 
-    /// Tells the policy how long a flush took, and returns the wait before the next one.
+    /// Reports the duration of a flush to the flush policy. Returns how long to wait before the next flush, if at all.
     pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, time: FlushTime) -> Option<GrowthWait> {
         let flush = FlushObservation {
             bytes: report.bytes,
@@ -298,7 +299,8 @@ impl FlushQueue {
         store.journal_queue().policy().record_flush(flush, self.scheduler.now())
     }
 
-    /// Has those logs of a flush synced for which the policy plans it, and returns what their syncs will write.
+    /// Decides for each log of a flush whether its entries go to the journal or its segments are synced, as the flush
+    /// policy plans. Returns the bytes that those syncs will write.
     fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) -> SyncedBytes {
         // Each of the two disks gets the bytes once anyway, and the journal answers sooner.
         if store.has_journal_apart() {
@@ -327,7 +329,7 @@ struct QueuedLog {
     waiting: Waiting,
 }
 
-/// What a replica is told once the flush of its log is done.
+/// The result that is reported to a replica once the flush of its log is done.
 struct Waiting {
     log: LogId,
     target: Arc<dyn FlushTarget>,
@@ -337,7 +339,8 @@ struct Waiting {
     has_truncation: bool,
 }
 
-/// Has the segments synced if the journal has no space for a copy of the entries.
+/// Reserves journal space for the entries of a flush. If there is not enough, the segments of their logs are synced
+/// instead.
 fn bypass_full_journal(store: &Store, logs: &mut [QueuedLog]) {
     let bytes = logs.iter().map(|log| log.flush.journalled_bytes()).sum();
     if store.reserve_journal_space(bytes) {

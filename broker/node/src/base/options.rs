@@ -24,7 +24,8 @@ pub struct NodeOptions {
     /// The current boot and device. Records that another boot had only in the page cache are lost. `None` if unknown:
     /// then they count as lost, too.
     pub boot: Option<Boot>,
-    /// The least window to another node; usually [`LEAST_PEER_WINDOW_BYTES`](crate::limits::LEAST_PEER_WINDOW_BYTES).
+    /// The minimum size of the replication window to another node; usually
+    /// [`LEAST_PEER_WINDOW_BYTES`](crate::limits::LEAST_PEER_WINDOW_BYTES).
     pub least_peer_window_bytes: u64,
     /// Bytes of sealed segments to verify per second; 0 turns scrubbing off.
     pub scrub_bytes_per_second: u64,

@@ -10,7 +10,8 @@ use crate::base::outbox::Outbox;
 use crate::peer::frame::{AnnouncedLeadership, LeaderAnnouncement, PeerMessage};
 use crate::peer::queue::PeerQueues;
 
-/// What has been announced to each node. Its owner's lock keeps the frames in the order of their numbers.
+/// The state of the leader announcements to each peer. The lock around this value keeps the frames in the order of
+/// their sequence numbers.
 #[derive(Default)]
 pub(super) struct Announcements(BTreeMap<i32, Receiver>);
 
@@ -20,11 +21,13 @@ struct Receiver {
     unsent: Vec<AnnouncedLeadership>,
 }
 
-/// A new peer seems to have missed a frame, so it asks for what was announced before it was known.
+/// The initial sequence number for a new peer. It is not 0, so that the peer sees a gap and requests the leaderships
+/// that were announced before it became a peer.
 const FIRST_SEQUENCE: u64 = 1;
 
 impl Announcements {
-    /// Announces a change to all nodes, and to those of `replicas` at once.
+    /// Queues a leadership change for all peers. It is sent at once to the nodes in `replicas`, and to the others at
+    /// the next tick.
     pub(super) fn add(
         &mut self,
         change: &AnnouncedLeadership,
@@ -51,7 +54,7 @@ impl Announcements {
         }
     }
 
-    /// Sends a node all leaderships of this one.
+    /// Sends the node `to` the complete list of this node's leaderships.
     pub(super) fn send_all(
         &mut self,
         to: i32,

@@ -25,8 +25,8 @@ pub struct ClusterReport {
     /// The called node's id is that of a registered broker. `cluster add` alone does not register one.
     #[prost(bool, tag = "1")]
     pub has_called_node: bool,
-    /// The caller is registered and hears a controller, so its metadata is current. That is never true of a former
-    /// member.
+    /// Whether the caller is registered and in contact with a controller, so that its metadata is current. That is
+    /// never true of a former member.
     #[prost(bool, tag = "2")]
     pub has_controller: bool,
     /// The counter of replica numbers in the node's image. It never falls, and each node that joins raises it.
@@ -35,8 +35,8 @@ pub struct ClusterReport {
 }
 
 impl Caller {
-    /// Whether its cluster has a node with this node's id at this address. Outdated DNS may also lead other callers
-    /// here.
+    /// Whether the caller's cluster has a node with this node's id at `own_address`. Outdated DNS records may also lead
+    /// other callers to this node.
     pub(crate) fn claims(&self, own_address: &str) -> bool {
         self.claimed_address.as_ref().is_some_and(|claimed| claimed.eq_ignore_ascii_case(own_address))
     }

@@ -9,7 +9,8 @@ use parking_lot::Mutex;
 use crate::limits::SILENCE_MS;
 use crate::peer::frame::DelayReport;
 
-/// What delays the responses of a node. All is 0 for an older release.
+/// The latency of a node's responses: the round trip time and the wait for its flushes. Both are 0 for a node of an
+/// older release.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Delay {
     pub(crate) round_trip_ms: u64,
@@ -20,18 +21,19 @@ pub(crate) struct Delay {
 #[derive(Default)]
 pub(crate) struct Delays {
     peers: Mutex<BTreeMap<i32, PeerDelay>>,
-    /// The longest wait of a replica on this node.
+    /// The longest time for which a replica on this node has been waiting for a flush.
     flush_wait: Mutex<Reading>,
 }
 
 #[derive(Default)]
 struct PeerDelay {
     delay: Delay,
-    /// The peer's clock in its last heartbeat, until that is sent back.
+    /// The peer's monotonic clock in its last heartbeat. It is kept until a heartbeat echoes it, so that the peer can
+    /// measure the round trip time.
     clock: Option<Reading>,
 }
 
-/// A time, and when this node learned it.
+/// A value in milliseconds, and the time at which this node recorded it.
 #[derive(Default)]
 struct Reading {
     ms: u64,
@@ -63,14 +65,15 @@ impl Delays {
         if longest.is_outdated(now) { 0 } else { longest.ms }
     }
 
-    /// Returns what the next heartbeat to a node says.
+    /// Returns the latency report for the next heartbeat to the node `to`.
     pub(crate) fn report(&self, to: i32, now: Monotonic) -> DelayReport {
         let clock = self.peers.lock().get_mut(&to).and_then(|peer| peer.clock.take());
         let echo_ms = clock.map(|clock| clock.ms.saturating_add(clock.age_ms(now)));
         DelayReport { clock_ms: now.0, echo_ms, flush_wait_ms: self.flush_wait_ms(now) }
     }
 
-    /// Takes what a heartbeat of a node says.
+    /// Updates a peer's round trip time and flush wait from the report in its heartbeat. Without a report, it forgets
+    /// both.
     pub(crate) fn receive(&self, from: i32, report: Option<DelayReport>, now: Monotonic) {
         let mut peers = self.peers.lock();
         let Some(report) = report else {

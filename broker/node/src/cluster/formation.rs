@@ -30,7 +30,8 @@ use crate::error::NodeError;
 use crate::limits::{CALLER_WAIT_MS, CALLERS_KEPT, DUPLICATE_ID_MS, SAFE_LIST_NODES};
 use crate::peer::messages::{Founder, Introduction, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 
-/// After this many answers of nodes that do not lead the controller, a node asks again which nodes there are.
+/// After this many join requests have not reached the controller's leader, the joining node requests the list of nodes
+/// again.
 const UNANSWERED_LIMIT: u32 = 100;
 
 /// A node whose directory does not belong to a cluster yet.
@@ -40,7 +41,8 @@ pub struct Formation {
     identity: Identity,
     /// How this broker registers with the controller.
     registration: Registration,
-    /// The configured nodes, including this one, and those of the cluster that they have named.
+    /// HOST:PORT by node id of the configured nodes, including this one, and of the cluster's nodes that their
+    /// responses have listed.
     nodes: BTreeMap<i32, String>,
     /// Number of requests to join that have not reached the controller's leader.
     unanswered: u32,
@@ -55,7 +57,8 @@ pub struct Formation {
     rejected_since: Option<Monotonic>,
 }
 
-/// Whether callers keep a node from forming a cluster.
+/// The state of an empty node's wait for an existing cluster to connect to it. The node forms no cluster until the wait
+/// is over.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum CallerWait {
     Over,
@@ -101,8 +104,8 @@ impl Formation {
         }))
     }
 
-    /// Begins the wait for callers, if the list is short. Call it if other nodes can connect, and then call
-    /// [`Self::tick`].
+    /// Begins the wait for an existing cluster to connect, if the configured list of nodes is short. Call it once other
+    /// nodes can connect, and then call [`Self::tick`].
     pub fn wait_for_callers(&mut self) {
         if self.has_short_list && self.wait != CallerWait::Forever {
             self.wait = CallerWait::Due;
@@ -159,7 +162,7 @@ impl Formation {
         ResponseEnvelope { response }.encode_to_vec().into()
     }
 
-    /// The nodes to ask.
+    /// Returns the ids of the other nodes, to which this node sends its requests.
     pub fn others(&self) -> impl Iterator<Item = i32> {
         self.nodes.keys().copied().filter(|node_id| *node_id != self.identity.node_id)
     }
@@ -214,7 +217,8 @@ impl Formation {
         }
     }
 
-    /// Adds the nodes that a node of the cluster knows, because only the controller's leader can admit this one.
+    /// Learns the cluster's nodes from a member's introduction. This node needs them all, because only the controller's
+    /// leader can admit it.
     fn learn_nodes(&mut self, introduction: &Introduction) {
         let others =
             introduction.nodes.iter().filter(|node| node.node_id != self.identity.node_id && !node.is_removed());

@@ -168,14 +168,15 @@ impl Heartbeats {
         Some(news)
     }
 
-    /// Gives a node more time for its next heartbeat. This brings no lost node back.
+    /// Restarts the heartbeat timeout of a node. A node that already counts as lost stays lost.
     pub(crate) fn postpone_silence(&self, node_id: i32, now: Monotonic) {
         if let Some(peer) = self.state.lock().peers.get_mut(&node_id) {
             peer.silent_at = peer.silent_at.max(now.after_ms(SILENCE_MS));
         }
     }
 
-    /// Notes that a watcher misses a node. Returns whether to ask that node for a heartbeat.
+    /// Shortens the heartbeat timeout of a node that one of its watchers has reported as silent. Returns whether to ask
+    /// that node for a heartbeat now.
     pub(crate) fn suspect(&self, node_id: i32, now: Monotonic) -> bool {
         let mut state = self.state.lock();
         let deadline = now.after_ms(PROBE_MS);
@@ -227,7 +228,8 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::is_stable)
     }
 
-    /// Notes whether DNS lacks the address of a node. For clients, the node is alive only from the end of that.
+    /// Records whether a node's DNS name still lacks its address. Clients cannot reach the node meanwhile, so a change
+    /// restarts the time for which it counts as alive.
     pub(crate) fn set_awaits_dns(&self, node_id: i32, awaits_dns: bool) {
         if let Some(peer) = self.state.lock().peers.get_mut(&node_id)
             && peer.awaits_dns != awaits_dns
@@ -247,8 +249,8 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.disk_space != DiskSpace::Enough)
     }
 
-    /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its
-    /// floor.
+    /// Whether the node has recently reported a disk below its floor of free space. This hysteresis keeps leaderships
+    /// from moving back and forth while a disk is close to its floor.
     pub(crate) fn was_full_lately(&self, node_id: i32) -> bool {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::was_full_lately)
     }
@@ -264,7 +266,7 @@ impl Heartbeats {
         Some(exhausted.map(|(node_id, _)| *node_id).collect())
     }
 
-    /// The rate for copying to a node that it was started with.
+    /// Returns the `follower.replication.throttled.rate` that a peer was started with, if any.
     pub(crate) fn follower_rate(&self, node_id: i32) -> Option<u64> {
         self.state.lock().peers.get(&node_id)?.follower_rate
     }

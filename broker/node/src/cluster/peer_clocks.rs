@@ -53,13 +53,14 @@ impl PeerClocks {
         }
     }
 
-    /// Returns what the next heartbeat says.
+    /// Returns the report on this node's wall clock for the next heartbeat.
     pub(crate) fn report(&self, clock: Clock, cannot_sign: bool) -> ClockReport {
         let majority_ms = self.state.lock().majority.map(|majority| majority.at(clock.now).0);
         ClockReport { host_ms: clock.of_host().at(clock.now).0, majority_ms, cannot_sign }
     }
 
-    /// Takes what a heartbeat says.
+    /// Records the wall clock in a peer's heartbeat, and recomputes the majority's time. A stale heartbeat does not
+    /// replace an earlier reading.
     pub(crate) fn receive(&self, from: i32, heartbeat: &Heartbeat, clock: Clock) {
         let mut state = self.state.lock();
         let Some(reading) = state.peers.get_mut(&from) else { return };
@@ -105,8 +106,8 @@ impl PeerClocks {
         self.majority_time.majority.adjust(majority);
     }
 
-    /// Whether this node and those that it has heard since its start are a majority. Until then, a wrong clock goes
-    /// unnoticed.
+    /// Whether this node and the peers that have sent it a heartbeat since its start are a majority. Until then, a
+    /// wrong clock goes unnoticed.
     pub(crate) fn has_heard_majority(&self) -> bool {
         let state = self.state.lock();
         let heard = state.peers.keys().filter(|node_id| state.heard.contains(node_id)).count();
@@ -126,14 +127,15 @@ impl ClockReading {
     }
 }
 
-/// Whether a heartbeat answers a recent one of this node. One that has waited, as during a pause of this process, shows
-/// an old time.
+/// Whether a heartbeat echoes a recent heartbeat of this node. A heartbeat that was delayed, for example by a pause of
+/// this process, has an outdated clock reading.
 fn is_fresh(heartbeat: &Heartbeat, now: Monotonic) -> bool {
     let echo_ms = heartbeat.delays.and_then(|delays| delays.echo_ms);
     echo_ms.is_some_and(|echo_ms| now.0.abs_diff(echo_ms) <= CLOCK_TOLERANCE_MS / 2)
 }
 
-/// Returns the middle one of the closest clocks that are a majority of the nodes, if they agree.
+/// Returns the median of the tightest group of clocks that is a majority of `nodes`. Returns `None` if those clocks
+/// disagree, or the cluster is too small to outvote a clock.
 fn majority_of(mut clocks: Vec<ClockBase>, nodes: usize) -> Option<ClockBase> {
     if nodes < LEAST_NODES {
         return None;

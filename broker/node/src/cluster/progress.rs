@@ -15,9 +15,10 @@ use crate::cluster::progress_file::{Claim, DirectoryHistory, ProgressFile};
 use crate::limits::{COMPARE_DOWN_MS, COMPARE_WAIT_MS};
 use crate::peer::directories::{DirectoryReport, Mark, Refusal};
 
-/// What this node knows about its own data directory and those of its peers.
+/// Tracks how far the data directories of this node and its peers have advanced, to detect a node that runs on an old
+/// copy.
 pub(crate) struct Progress {
-    /// This directory and this process. The sequence number is that of the start.
+    /// The mark of this directory and this process, with the journal's sequence number at the start.
     start: Mark,
     may_vote: AtomicBool,
     state: Mutex<ProgressState>,
@@ -26,11 +27,11 @@ pub(crate) struct Progress {
 #[derive(Default)]
 struct ProgressState {
     file: ProgressFile,
-    /// The file on the disk lacks something.
+    /// Whether the file `progress` has unsaved changes.
     is_changed: bool,
     /// The unsaved changes should not wait for the next periodic save.
     is_urgent: bool,
-    /// The file on the disk has the run of this process. Only then may others remember its marks.
+    /// Whether the saved file `progress` lists the run of this process. Only then may peers remember its marks.
     is_run_saved: bool,
     /// The peers that this process has compared its directory with.
     peers: BTreeMap<i32, Comparison>,
@@ -50,7 +51,8 @@ impl ProgressState {
         self.last_news.after_ms(ms) <= now
     }
 
-    /// Whether this node need not wait for a peer: it has answered, or is down and had time to come back.
+    /// Whether this node need not wait for a peer to compare data directories: the peer has done so, or it is down and
+    /// has had time to come back.
     fn is_done_with(&self, peer: i32, now: Monotonic) -> bool {
         if self.peers.contains_key(&peer) {
             return true;
@@ -115,7 +117,8 @@ impl Progress {
         self.state.lock().refused_at.insert(node_id, now);
     }
 
-    /// Begins the wait for the peers again, because one of them has news that no heartbeat can bring yet.
+    /// Restarts the timeout of the wait for peers to compare data directories, because a peer has information that its
+    /// heartbeats cannot deliver yet.
     pub(crate) fn wait_again(&self, now: Monotonic) {
         self.state.lock().last_news = now;
     }
@@ -142,7 +145,8 @@ impl Progress {
         state.is_serving && state.file.refusal.is_none()
     }
 
-    /// Returns what a heartbeat to a peer says. `sequence` is that of the journal's newest durable record.
+    /// Returns the report on data directories for a heartbeat to the peer `to`. `sequence` is the number of the
+    /// journal's newest durable record.
     pub(crate) fn report(&self, to: i32, sequence: u64) -> DirectoryReport {
         let state = self.state.lock();
         debug_assert!(state.file.refusal.is_none() || !self.may_vote(), "a refused directory votes (safety rule 21)");
@@ -159,7 +163,7 @@ impl Progress {
         }
     }
 
-    /// Handles what a peer's heartbeat says.
+    /// Handles the report on data directories in a peer's heartbeat.
     pub(crate) fn receive(&self, from: i32, report: DirectoryReport, sequence: u64, now: Monotonic) {
         let state = &mut *self.state.lock();
         self.compare(state, from, report, sequence, now);
@@ -205,8 +209,8 @@ impl Progress {
         state.peers.insert(from, comparison);
     }
 
-    /// Remembers how far a peer's directory has come. The mark of another process counts only after that process has
-    /// seen the old one.
+    /// Records the newest mark of a peer's data directory. The mark of a new process is accepted only after that
+    /// process has seen the mark that it replaces.
     fn remember(&self, state: &mut ProgressState, from: i32, report: DirectoryReport) {
         let known = state.file.peers.get(&from).copied();
         if report.is_old_copy && report.replaces == known {
@@ -226,7 +230,8 @@ impl Progress {
         state.is_changed = true;
     }
 
-    /// Takes this node out of Raft for good, also at later starts.
+    /// Marks this data directory as unusable, so that the node takes no part in Raft, even after a restart. `evidence`
+    /// is shown to the operator.
     pub(crate) fn refuse(&self, refusal: Refusal, evidence: String) {
         self.refuse_locked(&mut self.state.lock(), refusal, evidence);
     }
@@ -287,8 +292,8 @@ impl Progress {
         }
     }
 
-    /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and
-    /// `has_marks` that the cluster exchanges marks.
+    /// Returns the contents of the file `progress` if it should be saved now. `is_due` says that the periodic save of
+    /// non-urgent changes is due, and `has_marks` that the cluster exchanges marks.
     pub(crate) fn unsaved(&self, is_due: bool, has_marks: bool) -> Option<ProgressFile> {
         let mut state = self.state.lock();
         let is_changed = state.is_changed || (has_marks && !state.is_run_saved);
@@ -302,7 +307,8 @@ impl Progress {
         Some(state.file.clone())
     }
 
-    /// Notes whether that file was saved.
+    /// Records whether the write of the file `progress` has succeeded. After a failure, its changes count as unsaved
+    /// again.
     pub(crate) fn saved(&self, is_saved: bool, has_marks: bool) {
         let mut state = self.state.lock();
         state.is_run_saved |= is_saved && has_marks;

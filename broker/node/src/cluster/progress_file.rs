@@ -28,7 +28,7 @@ pub struct ProgressFile {
     /// Why no node may run with this directory.
     #[prost(enumeration = "Refusal", optional, tag = "3")]
     pub(crate) refusal: Option<i32>,
-    /// What showed that, as a clause for the operator.
+    /// The evidence for `refusal`, as a clause of the message for the operator.
     #[prost(string, tag = "4")]
     pub(crate) evidence: String,
     /// Raft ids of replicas that have stopped, because their committed entries differ from their leader's.
@@ -60,13 +60,14 @@ pub struct DirectoryHistory {
     /// The newest processes that used the directory, the oldest first.
     #[prost(message, repeated, tag = "1")]
     pub(crate) runs: Vec<Run>,
-    /// How far the directory has come.
+    /// The current point in the directory's history.
     #[prost(message, required, tag = "2")]
     pub(crate) now: Mark,
 }
 
 impl DirectoryHistory {
-    /// Whether a mark is of this directory, and the directory has never been there.
+    /// Whether `seen` is a mark of an earlier process on this directory that the directory has never reached. The
+    /// directory is then an old copy.
     pub(crate) fn lacks(&self, seen: Mark) -> bool {
         // The running process may have come further since it sent its history.
         let is_of_another_process = seen.incarnation != self.now.incarnation;
@@ -135,8 +136,8 @@ impl ProgressFile {
         self.runs.drain(..excess);
     }
 
-    /// Whether a directory that is at `now` has been at the mark `seen`. A mark from before all runs that it remembers
-    /// counts as yes.
+    /// Whether the history of this directory, whose current mark is `now`, includes the mark `seen`. A mark from before
+    /// all remembered runs counts as included.
     pub(crate) fn has_reached(&self, seen: Mark, now: Mark) -> bool {
         has_reached(&self.runs, seen, now)
     }

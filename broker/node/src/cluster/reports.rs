@@ -38,7 +38,7 @@ impl Reports {
         self.table.write().0.insert(node_id, report);
     }
 
-    /// Forgets the reports of other nodes, except for these.
+    /// Forgets the report of each peer for which `stays` is false. This node's own report is always kept.
     pub(crate) fn retain(&self, stays: impl Fn(i32) -> bool) {
         self.table.write().0.retain(|node_id, _| *node_id == self.node_id || stays(*node_id));
     }
@@ -51,8 +51,8 @@ impl Reports {
         self.table().0.get(&node_id).is_some_and(|report| report.is_demoted)
     }
 
-    /// Whether the entries of this node reach no majority of these voters, while another of them has one without this
-    /// node. If `is_urgent`, entries that arrive slowly do not count either.
+    /// Whether another of `voters` should lead: this node cannot replicate to a quorum, while the other can do so
+    /// without this node. With `is_urgent`, slow links count as broken.
     pub(crate) fn needs_other_leader(&self, voters: &[i32], is_urgent: bool) -> bool {
         let table = self.table();
         let reached_by = |leader: i32| {
@@ -68,18 +68,18 @@ impl Reports {
 }
 
 impl ReportTable {
-    /// Whether either of two nodes is known to miss the other.
+    /// Whether either of two nodes reports that its link with the other is broken.
     pub(crate) fn is_broken(&self, one: i32, other: i32) -> bool {
         self.0.get(&one).is_some_and(|report| report.misses(other))
             || self.0.get(&other).is_some_and(|report| report.misses(one))
     }
 
-    /// Whether any node has a working link with this one.
+    /// Whether any other node has a working link with the node `node_id`.
     pub(crate) fn is_connected(&self, node_id: i32) -> bool {
         self.0.keys().any(|other| *other != node_id && !self.is_broken(*other, node_id))
     }
 
-    /// How many of the reporting nodes have a broken link with this one.
+    /// Returns how many of the reporting nodes have a broken link with the node `node_id`.
     pub(crate) fn broken_links(&self, node_id: i32) -> usize {
         self.0.keys().filter(|other| self.is_broken(**other, node_id)).count()
     }

@@ -32,7 +32,7 @@ pub struct SingleNode {
     pub has_topics: bool,
 }
 
-/// What a single node does about a caller.
+/// How a single-node cluster reacts to a connection from a node that may belong to another cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reaction {
     /// The node keeps serving clients.
@@ -71,7 +71,8 @@ impl SingleNode {
         Reaction::Serve
     }
 
-    /// Whether a caller of this cluster has joined it after this directory was copied.
+    /// Whether this data directory is an old copy, because `caller` has joined the same cluster after the copy was
+    /// made.
     fn is_old_copy_for(&self, caller: &Caller) -> bool {
         // A listed node is a peer, and compares the directories itself (safety rule 21).
         let is_new = !self.known.contains(&caller.node_id) && !self.listed.contains(&caller.node_id);

@@ -58,7 +58,7 @@ pub(crate) struct StateMemory {
     /// The lists of objects in the bucket, as last counted.
     pub(crate) object_bytes: AtomicUsize,
     peers: RwLock<BTreeMap<i32, MemoryReport>>,
-    /// Whether any peer lacks room, so that a request need not take the lock to find out.
+    /// Whether any peer is short of memory for state, so that a request need not take the lock to find out.
     is_any_peer_short: AtomicBool,
     next_rejection_warning: Mutex<Monotonic>,
 }
@@ -78,7 +78,7 @@ struct StateTotal {
     replicas: AtomicUsize,
 }
 
-/// What one replica adds to the total. Dropping it takes that back.
+/// One replica's share of the node's total memory for state. Dropping it subtracts that share from the total.
 pub(crate) struct StateAccount {
     memory: Arc<StateMemory>,
     kind: StateKind,
@@ -137,7 +137,7 @@ impl StateMemory {
         StateUse { bytes, max_bytes, pressure }
     }
 
-    /// Returns the least room of this node and of some of its peers.
+    /// Returns the worst memory shortage for a kind of state among this node and the peers for which `counts` is true.
     pub(crate) fn worst_pressure(&self, kind: StateKind, counts: impl Fn(i32) -> bool) -> MemoryPressure {
         let mut pressure = self.use_of(kind).pressure;
         if self.is_any_peer_short.load(Ordering::Relaxed) {
@@ -148,7 +148,8 @@ impl StateMemory {
         pressure
     }
 
-    /// Reserves the working memory of a request on this node, if the peers that get its entry have as much free.
+    /// Reserves the working memory of a request on this node. Fails unless this node and every peer for which
+    /// `gets_entry` is true have `bytes` free.
     pub(crate) fn reserve_for_request(
         &self,
         bytes: usize,
@@ -183,14 +184,15 @@ impl StateMemory {
         SegmentUse { bytes, max_bytes: self.current().max_segment_bytes(bytes) }
     }
 
-    /// Whether this node and some of its peers all have memory for further segments.
+    /// Whether this node and all peers for which `counts` is true have memory for further segments.
     pub(crate) fn has_memory_for_segments(&self, counts: impl Fn(i32) -> bool) -> bool {
         let peers = self.peers.read();
         let is_peer_full = peers.iter().any(|(node_id, report)| report.has_too_many_segments && counts(*node_id));
         !is_peer_full && !self.segment_use().is_full()
     }
 
-    /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
+    /// Returns a peer for which `counts` is true and whose last report shows that a buffer of `bytes` bytes would not
+    /// fit.
     fn peer_without_memory(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
         let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
         for (node_id, report) in self.peers.read().iter() {
@@ -236,7 +238,7 @@ impl StateMemory {
         free
     }
 
-    /// Returns what the next heartbeat says.
+    /// Returns the report on this node's memory for the next heartbeat.
     pub(crate) fn report(&self) -> MemoryReport {
         let pressures = StateKind::ALL.map(|kind| self.use_of(kind).pressure);
         let is_short = pressures.iter().any(|pressure| *pressure != MemoryPressure::Enough);
@@ -264,7 +266,7 @@ impl StateMemory {
         });
     }
 
-    /// Forgets all other peers than these.
+    /// Forgets the memory reports of all peers that are not in `others`.
     pub(crate) fn retain_peers(&self, others: &[i32]) {
         self.change_peers(|peers| peers.retain(|node_id, _| others.contains(node_id)));
     }
@@ -299,8 +301,8 @@ impl StateAccount {
         self.bytes = bytes;
     }
 
-    /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out
-    /// all others.
+    /// Returns whether there is memory for more state of this replica. Each replica always gets a small share, so that
+    /// the clients of one topic cannot lock out all others.
     pub(crate) fn pressure(&self, has_replica: impl Fn(i32) -> bool) -> MemoryPressure {
         let memory = self.memory.current();
         if self.bytes > memory.reserve_bytes() && !memory.snapshot_fits(self.bytes) {

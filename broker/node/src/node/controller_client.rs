@@ -91,7 +91,8 @@ pub(super) fn decide_for_peer(
     submit_to_controller(local, request, clock, outbox)
 }
 
-/// Submits a request to the controller's replica on this node, and tells it first which nodes new replicas avoid.
+/// Submits a request to the controller's replica on this node, after passing it the absent and full nodes, on which it
+/// should place no new replicas.
 fn submit_to_controller(
     local: &LocalNode,
     request: Request,

@@ -28,9 +28,8 @@ use crate::replica::Replica;
 use crate::replica::raft_step::RaftReplica;
 use crate::replica::replies::Reply;
 
-/// What every part of a node may use: its configuration, its store, its replicas, and what they share.
-///
-/// `LocalNode` has no state of a part, and no field changes after the start.
+/// The configuration, store, replicas and shared context that every component of a node may use. `LocalNode` holds no
+/// component's own state, and no field changes after the start.
 pub(crate) struct LocalNode {
     pub(crate) options: NodeOptions,
     pub(crate) identity: Identity,

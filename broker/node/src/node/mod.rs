@@ -804,7 +804,7 @@ impl Node {
         self.local.random_id()
     }
 
-    /// What every part of the node may use.
+    /// Returns the configuration, store and replicas that all components of the node share.
     pub(crate) fn local(&self) -> &LocalNode {
         &self.local
     }
@@ -1301,7 +1301,7 @@ impl Node {
         full_disks::is_retention_urgent(&self.local)
     }
 
-    /// Returns why a partition that is led here has no space for records, if it has none.
+    /// Returns why a partition that this node leads has no disk space for records, or `None` if it has space.
     pub fn why_no_space(&self, key: &ReplicaKey) -> Option<String> {
         full_disks::why_no_space(&self.local, key)
     }
@@ -1395,7 +1395,7 @@ impl Node {
         self.local.remote_config()
     }
 
-    /// What the jobs of the bucket have found.
+    /// Returns the status that the tiering and backup jobs have published.
     pub(crate) fn tiering_status(&self) -> &TieringStatus {
         &self.tiering_status
     }

@@ -140,9 +140,9 @@ impl PeerInput<'_> {
         self.local.context.requests.fail_controller_requests(is_gone, outbox);
     }
 
-    /// Counts the entries of a message as a pending write, or takes a follower offline whose records would fill the
-    /// last of the disk. The rest is for the controller's log: without it, the node could neither start, nor learn that
-    /// topics were deleted or moved to free space.
+    /// Counts the entries of a message as a pending write, or takes the follower offline if its records would use the
+    /// disk's reserve. The reserve is for the controller's log: without it, the node could neither start, nor learn
+    /// that topics were deleted or moved to free space.
     fn admit_entries(
         &self,
         (topic_id, partition): PartitionId,

@@ -7,7 +7,7 @@ use uuid::Uuid;
 /// Stands for the cluster's state and groups, which the controller's leader backs up.
 pub const CLUSTER_STATE: PartitionId = (Uuid::nil(), -1);
 
-/// What to do for a partition. Its leader does it, unless a kind says otherwise.
+/// The kind of a backup task. The partition's leader carries it out, unless the variant says otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum TaskKind {
     /// Only report how far the partition's backup has come.
@@ -30,13 +30,13 @@ pub enum TaskKind {
     Reopen = 8,
 }
 
-/// Begins a task, or asks how far it is.
+/// A request to begin a backup task, or to report its progress.
 #[derive(Clone, PartialEq, Message)]
 pub struct TaskRequest {
-    /// A random number, which repetitions have, too.
+    /// The task's id: a random number, which stays the same when the request is repeated.
     #[prost(fixed64, tag = "1")]
     pub id: u64,
-    /// What to do.
+    /// The kind of task, as the number of a `TaskKind`.
     #[prost(enumeration = "TaskKind", tag = "2")]
     pub kind: i32,
     /// The partitions to work on. Only the id and the lost ranges of each report are read.
@@ -47,7 +47,7 @@ pub struct TaskRequest {
 /// A node's answer to a request for a backup task.
 #[derive(Clone, PartialEq, Message)]
 pub struct TaskResponse {
-    /// One for each partition of the request.
+    /// One report for each partition of the request.
     #[prost(message, repeated, tag = "1")]
     pub partitions: Vec<TaskReport>,
     /// The bytes that restores may still write to the node's disk.
@@ -55,7 +55,7 @@ pub struct TaskResponse {
     pub free_bytes: u64,
 }
 
-/// How far a task is in one partition.
+/// The progress of a backup task in one partition.
 #[derive(Clone, PartialEq, Message)]
 pub struct TaskReport {
     #[prost(bytes = "vec", tag = "1")]
@@ -68,7 +68,7 @@ pub struct TaskReport {
     /// Why the task makes no progress for this partition.
     #[prost(string, optional, tag = "4")]
     pub obstacle: Option<String>,
-    /// How far the backup is.
+    /// The offset and time up to which the partition is backed up.
     #[prost(message, optional, tag = "5")]
     pub reach: Option<Reach>,
     /// The number of objects that were checked.
@@ -80,7 +80,7 @@ pub struct TaskReport {
     /// The number of checked objects that were bad, and are replaced.
     #[prost(uint64, tag = "8")]
     pub replaced: u64,
-    /// The number of those that are still bad.
+    /// The number of checked objects that are still missing or damaged.
     #[prost(uint64, tag = "9")]
     pub lost_objects: u64,
     /// The offsets of the lost records, in order. If there are many ranges, the last one spans all that are left.
@@ -88,8 +88,8 @@ pub struct TaskReport {
     pub lost: Vec<LostRange>,
 }
 
-/// Says that a partition had no records beyond an offset at some time. It is stored in the bucket, so its fields never
-/// change.
+/// The offset and time up to which a partition is backed up: it had no records beyond that offset at that time. This is
+/// stored in the bucket, so its fields never change.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Reach {
     /// The offset after the last record in the partition's backup.

@@ -17,17 +17,17 @@ pub struct Mark {
 /// What the sender of a heartbeat knows about its own data directory and the receiver's.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct DirectoryReport {
-    /// How far the sender's directory has come.
+    /// The current mark of the sender's data directory.
     #[prost(message, optional, tag = "1")]
     pub sender: Option<Mark>,
-    /// How far the sender has seen the receiver's directory come.
+    /// The newest mark of the receiver's data directory that the sender has seen.
     #[prost(message, optional, tag = "2")]
     pub receiver: Option<Mark>,
     /// A mark of an earlier process that the receiver remembers, and may replace by `sender`.
     #[prost(message, optional, tag = "3")]
     pub replaces: Option<Mark>,
-    /// The sender's directory never came to that mark, and the cluster has continued with it. The receiver may have
-    /// records that the cluster lacks.
+    /// Whether the sender's directory is an old copy that never reached the mark `replaces`, and the cluster has
+    /// continued with it. The receiver may have records that the cluster lacks.
     #[prost(bool, tag = "4")]
     pub is_old_copy: bool,
     /// Why the sender is about to exit.
@@ -38,7 +38,7 @@ pub struct DirectoryReport {
 /// Why a node does not run with its data directory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, prost::Enumeration)]
 pub enum Refusal {
-    /// Another node has seen the directory come further.
+    /// The directory is an old copy: another node has seen it in a later state.
     OldCopy = 1,
     /// The cluster has continued without committed entries that the directory has.
     Conflict = 2,
@@ -47,7 +47,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// Returns the word for it in DescribeNodes and `highwater inspect`.
+    /// Returns the name of this reason in DescribeNodes and `highwater inspect`.
     pub fn name(self) -> &'static str {
         match self {
             Self::OldCopy => "old_copy",

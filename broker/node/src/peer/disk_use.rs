@@ -7,7 +7,7 @@ use prost::Message;
 /// The disk space that the topics under a prefix limit use on one node.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct DiskUse {
-    /// The bytes that it has admitted or is about to admit, and that may be in no log yet, by prefix.
+    /// The bytes that the node has admitted or is about to admit, and that may be in no log yet, by prefix.
     #[prost(btree_map = "string, uint64", tag = "1")]
     pub(crate) reserved_bytes: BTreeMap<String, u64>,
     #[prost(message, repeated, tag = "2")]

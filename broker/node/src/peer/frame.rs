@@ -113,7 +113,7 @@ pub enum PeerMessage {
     Heartbeat(Box<Heartbeat>),
     /// The partitions that the sender leads.
     Leaders(LeaderAnnouncement),
-    /// Shows whether large frames arrive. Only nodes that send a [`NodeReport`] know it.
+    /// A probe that shows whether large frames arrive. Only releases that send a [`NodeReport`] understand it.
     LinkProbe(LinkProbe),
 }
 
@@ -187,8 +187,8 @@ pub struct Heartbeat {
     /// The sender wants a heartbeat at once.
     #[prost(bool, tag = "7")]
     pub asks_for_heartbeat: bool,
-    /// How much space the sender's disk has. Older releases ignore this and the next field, and need no feature level
-    /// for that.
+    /// How much space the sender's disk has. Older releases ignore this field and `follower_rate`, so neither needs a
+    /// feature level.
     #[prost(enumeration = "DiskSpace", tag = "8")]
     pub disk_space: i32,
     /// The `follower.replication.throttled.rate` that the sender was started with.
@@ -200,27 +200,27 @@ pub struct Heartbeat {
     /// A disk of the sender does not respond. Older releases ignore this.
     #[prost(bool, tag = "11")]
     pub has_stuck_disk: bool,
-    /// How the sender is doing. Older releases neither send nor read this and the next field.
+    /// The health of the sender's disk, links and memory. Older releases neither send nor read this field and `link`.
     #[prost(message, optional, boxed, tag = "12")]
     pub report: Option<Box<NodeReport>>,
-    /// What the sender has got from the receiver, over the lane with the number 0.
+    /// What the sender has received from the receiver on lane 0.
     #[prost(message, optional, tag = "13")]
     pub link: Option<LinkReport>,
     /// What the sender has received on each further lane for entries, up to the last one that was used. Release 0.3
     /// sends none, and later ones at least one.
     #[prost(message, repeated, tag = "14")]
     pub other_links: Vec<LinkReport>,
-    /// What delays the sender's responses. Older releases neither send nor read this.
+    /// The latency of the sender's responses. Older releases neither send nor read this.
     #[prost(message, optional, tag = "15")]
     pub delays: Option<DelayReport>,
-    /// The sender's wall clock. Older releases neither send nor read this and the next field.
+    /// The sender's wall clock. Older releases neither send nor read this field and `memory`.
     #[prost(message, optional, boxed, tag = "16")]
     pub clock: Option<Box<ClockReport>>,
     /// How much memory the sender has left for the state of its replicas.
     #[prost(message, optional, boxed, tag = "17")]
     pub memory: Option<Box<MemoryReport>>,
     /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this
-    /// and all below.
+    /// field and those after it.
     #[prost(uint64, optional, tag = "40")]
     pub disk_share: Option<u64>,
     /// The bytes of entries that the sender has for the receiver, and that the receiver has not confirmed.
@@ -237,8 +237,8 @@ pub struct DelayReport {
     /// The sender's monotonic clock.
     #[prost(uint64, tag = "1")]
     pub(crate) clock_ms: u64,
-    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that
-    /// clock.
+    /// The `clock_ms` of the receiver's last heartbeat, plus the time since it arrived. The receiver subtracts this
+    /// from its clock to get the round trip time.
     #[prost(uint64, optional, tag = "2")]
     pub(crate) echo_ms: Option<u64>,
     /// The longest time for which a replica of the sender has been waiting for a flush.

@@ -27,16 +27,16 @@ pub struct GroupsRequest {
     pub origins_of: Vec<String>,
 }
 
-/// The coordinator's answer.
+/// A group coordinator's response to a request to back up or restore groups.
 #[derive(Clone, PartialEq, Message)]
 pub struct GroupsResponse {
-    /// Whether it has done all that was asked.
+    /// Whether the coordinator has done everything that the request asked for.
     #[prost(bool, tag = "1")]
     pub is_complete: bool,
     /// All groups of the coordinator, if they were asked for.
     #[prost(message, repeated, tag = "2")]
     pub groups: Vec<SavedGroup>,
-    /// The groups that it cannot restore, because a group of another type has their id.
+    /// The groups that the coordinator cannot restore, because a group of another type has their id.
     #[prost(string, repeated, tag = "3")]
     pub taken: Vec<String>,
     /// The copied groups that keep an offset or a queue, because a client has used it here.

@@ -44,7 +44,7 @@ struct WatchState {
     /// The sizes of a series of growing probes that are left, the next one last.
     series: Vec<usize>,
     probes: u64,
-    /// The number of the probe that has not arrived yet.
+    /// The number of the probe that is in flight, if there is one.
     running_probe: Option<u64>,
     /// For how long the node has received nothing, at most since the last probe began.
     quiet_ticks: u32,
@@ -54,7 +54,7 @@ struct WatchState {
     /// size.
     pause_ticks: u32,
     unpadded_ticks: u32,
-    /// The node's last report. An older release has none, and is trusted.
+    /// The peer's last report on this connection. An older release sends none, and its connection is assumed to work.
     report: Option<LinkReport>,
     /// The bytes that have arrived since the last call of [`LinkWatch::take_progress`].
     delivered_bytes: u64,
@@ -68,7 +68,8 @@ impl Arrivals {
         handle()
     }
 
-    /// Tells the sender that this node is why nothing is read, so that the link does not count as stalled.
+    /// Marks this node as busy until the guard is dropped. That tells the sender that the receiver, not the network, is
+    /// why nothing is read, so the link does not count as stalled.
     pub fn busy(&self) -> BusyReceiver<'_> {
         self.handlers.fetch_add(1, Ordering::Relaxed);
         BusyReceiver(self)
@@ -115,8 +116,8 @@ impl LinkWatch {
         self.is_stalled() && self.state.lock().quiet_ticks >= STALLED_LINK_TICKS
     }
 
-    /// Returns the bytes that have arrived since the last call, and the ticks for which the running probe has not. No
-    /// entries wait on a stalled connection.
+    /// Returns the bytes that the peer has received since the last call, and the ticks for which the current probe has
+    /// been in flight. The ticks are 0 for a stalled connection, because no entries wait on it.
     pub(crate) fn take_progress(&self) -> (u64, u32) {
         let mut state = self.state.lock();
         let waited_ticks = if self.is_stalled() { 0 } else { state.waited_ticks };
@@ -127,7 +128,7 @@ impl LinkWatch {
         self.is_stalled.load(Ordering::Relaxed)
     }
 
-    /// Takes what a heartbeat of the node says.
+    /// Handles the peer's report on this connection, from its heartbeat. The arrival of the current probe ends a stall.
     pub(crate) fn receive(&self, report: Option<LinkReport>) {
         let mut state = self.state.lock();
         if report.is_none_or(|report| state.running_probe == Some(report.last_probe)) {

@@ -44,7 +44,7 @@ pub enum PeerRequest {
     /// Asks for the consumer lag at these offsets.
     #[prost(message, tag = "6")]
     Lags(PartitionOffsets),
-    /// Does this partition belong to a transaction that you coordinate?
+    /// Asks a transaction coordinator whether a partition belongs to a transaction.
     #[prost(message, tag = "7")]
     Verify(VerifyRequest),
     /// End a transaction in these partitions.
@@ -53,7 +53,8 @@ pub enum PeerRequest {
     /// Asks which of these open transactions the receiver's coordinators know.
     #[prost(message, tag = "9")]
     Known(KnownRequest),
-    /// What is on your disk? With `true`, list all replicas, and not only those of moving partitions.
+    /// Asks for the receiver's disk usage. With `true`, the response lists all replicas, and not only those of moving
+    /// partitions.
     #[prost(bool, tag = "10")]
     Usage(bool),
     /// Load or save these queues, whose groups have the same coordinator.
@@ -71,7 +72,7 @@ pub enum PeerRequest {
     /// Make or verify backups now.
     #[prost(message, tag = "15")]
     BackupTask(TaskRequest),
-    /// How much disk do the limited topics with this prefix use?
+    /// Asks how much disk space the topics with this prefix and a disk limit use on the receiver.
     #[prost(string, tag = "16")]
     DiskUse(String),
 }
@@ -94,7 +95,7 @@ pub struct PieceRequest {
     /// Position in the file.
     #[prost(uint64, tag = "5")]
     pub position: u64,
-    /// The node that asks. Older releases do not say, and do not pause for the leader's throttle.
+    /// The id of the requesting node. Older releases do not send it, and do not pause for the leader's throttle.
     #[prost(int32, optional, tag = "6")]
     pub receiver: Option<i32>,
 }
@@ -121,7 +122,7 @@ pub struct ResponseEnvelope {
 /// The responses, one per kind of request.
 #[derive(Clone, PartialEq, Oneof)]
 pub enum PeerResponse {
-    /// Who the node is.
+    /// The responder's node id, data directory and cluster.
     #[prost(message, tag = "1")]
     Introduction(Introduction),
     /// The controller's reply.
@@ -136,31 +137,31 @@ pub enum PeerResponse {
     /// The status of the controller's Raft group.
     #[prost(message, tag = "5")]
     Quorum(Quorum),
-    /// The lags.
+    /// The consumer lag at each requested offset.
     #[prost(message, tag = "6")]
     Lags(Lags),
-    /// The coordinator's answer.
+    /// A transaction coordinator's answer to whether a partition belongs to a transaction.
     #[prost(message, tag = "7")]
     Verified(VerifyResponse),
-    /// Where the transaction has ended.
+    /// The partitions in which the transaction has ended.
     #[prost(message, tag = "8")]
     MarkersWritten(WriteMarkersResponse),
     /// The open transactions that coordinators know.
     #[prost(message, tag = "9")]
     Known(KnownResponse),
-    /// What is on its disk.
+    /// The responder's disk usage.
     #[prost(message, tag = "10")]
     Usage(NodeUsage),
-    /// The coordinator's answers.
+    /// A group coordinator's answers to loads and saves of queues.
     #[prost(message, tag = "11")]
     QueuesStored(StoreAnswers),
     /// The coordinator's groups, or what it has restored.
     #[prost(message, tag = "12")]
     Groups(GroupsResponse),
-    /// How far a task of backups is.
+    /// The progress of a backup task.
     #[prost(message, tag = "13")]
     BackupTask(TaskResponse),
-    /// What limited topics use.
+    /// The disk space that topics with a disk limit use on the responder.
     #[prost(message, tag = "14")]
     DiskUse(DiskUse),
 }
@@ -245,7 +246,7 @@ pub struct Introduction {
     /// The nodes that founded the cluster.
     #[prost(message, repeated, tag = "4")]
     pub founders: Vec<Founder>,
-    /// The list of nodes in its image.
+    /// The list of nodes in the responder's image.
     #[prost(message, repeated, tag = "5")]
     pub nodes: Vec<NodeEntry>,
     /// Index of the last controller entry in the image from which the list of nodes was taken.
@@ -304,7 +305,8 @@ pub struct PartitionOffset {
     /// Term of the leader whose log the offset belongs to, if that is known.
     #[prost(int32, optional, tag = "4")]
     pub term: Option<i32>,
-    /// The digest of a client. The offset at which it began to read then replaces `offset`. Only the leader knows that.
+    /// The digest of a client. If it is set, the offset at which that client began to read replaces `offset`. Only the
+    /// leader knows that offset.
     #[prost(uint32, optional, tag = "60")]
     pub client: Option<u32>,
 }
@@ -368,7 +370,7 @@ pub struct QuorumMember {
     /// Whether it is a voter; otherwise it is a learner.
     #[prost(bool, tag = "2")]
     pub votes: bool,
-    /// The last index that it is known to have.
+    /// The index of the last entry that the replica is known to have.
     #[prost(uint64, tag = "3")]
     pub last: u64,
     /// Time of the node's last heartbeat, in ms since 1970; -1 if there was none.

@@ -52,7 +52,7 @@ pub struct PeerQueue {
     pub(crate) window: Arc<Window>,
     /// The watch of each lane that carries entries.
     pub(crate) watches: BTreeMap<Lane, LinkWatch>,
-    /// What has come from that node, by the numbers of its lanes.
+    /// The counts of what has arrived from the peer, by the number of its lane.
     arrivals: [Arrivals; APPEND_LANES + 1],
 }
 
@@ -75,8 +75,11 @@ impl PeerQueue {
         [Lane::Control, Lane::Internal].into_iter().chain((0..self.appends.len()).map(Lane::Appends))
     }
 
-    /// An append without entries refers to the entries before it. If it overtook them on another connection, the
-    /// follower would reject it, and the leader would send all of them again.
+    /// Returns the lane for a Raft message, avoiding stalled ones.
+    ///
+    /// An append without entries takes the same lane as other appends, because it refers to the entries before it. If
+    /// it overtook them on another connection, the follower would reject it, and the leader would send all of them
+    /// again.
     pub(crate) fn lane_for(&self, kind: MessageType, partition_id: PartitionId, is_internal: bool) -> Lane {
         let usual = match kind {
             MessageType::MsgAppend if is_internal => Lane::Internal,
@@ -91,7 +94,7 @@ impl PeerQueue {
         working.map_or(Lane::Internal, |(lane, _)| *lane)
     }
 
-    /// What has come from the node over its lane with this number.
+    /// Returns the counts of what has arrived from the peer on its lane `lane_number`.
     pub fn arrivals(&self, lane_number: u32) -> Option<&Arrivals> {
         self.arrivals.get(lane_number as usize)
     }
@@ -101,7 +104,7 @@ impl PeerQueue {
         self.watches.values().for_each(|watch| watch.suspect(LINK_PROBE_BYTES));
     }
 
-    /// Says in a heartbeat what has come from the node.
+    /// Adds to an outgoing heartbeat what has arrived from the peer on each lane.
     pub(crate) fn report_arrivals(&self, heartbeat: &mut Heartbeat) {
         let mut reports = self.arrivals.iter().map(Arrivals::report);
         heartbeat.link = reports.next();
@@ -110,7 +113,8 @@ impl PeerQueue {
         heartbeat.other_links.truncate(last_used.map_or(1, |position| position + 1));
     }
 
-    /// Takes from a heartbeat of the node what has come from this one.
+    /// Passes the link reports in a peer's heartbeat, which say what it has received from this node, to the watch of
+    /// each lane.
     pub(crate) fn receive_reports(&self, heartbeat: &Heartbeat) {
         for (lane, watch) in &self.watches {
             watch.receive(match lane.number().expect("a lane for entries has a number") as usize {
@@ -134,13 +138,13 @@ impl PeerQueue {
         self.window.bytes()
     }
 
-    /// The bytes of entries that it has not confirmed yet.
+    /// Returns the bytes of entries that were sent to the peer and are not confirmed yet.
     pub fn bytes_in_flight(&self) -> u64 {
         self.window.bytes_in_flight()
     }
 
-    /// Entries are never dropped, because the window limits them. Other frames are if the queue is full, and are
-    /// repeated later.
+    /// Queues a frame on a lane. A frame without entries is dropped if the queue is full, and is repeated later.
+    /// Entries are never dropped, because the replication window limits them.
     pub(crate) fn push(&self, lane: Lane, frame: Frame) {
         let mut waiting = self.lane(lane).lock();
         if frame.has_entries() || waiting.bytes <= PEER_QUEUE_BYTES {
@@ -172,8 +176,8 @@ impl PeerQueue {
     }
 }
 
-/// Returns a number below `count` by Fibonacci hashing. A remainder would not do: one of three nodes leads every third
-/// partition.
+/// Maps a partition to a number below `count` by Fibonacci hashing. A plain remainder would spread badly, because one
+/// of three nodes leads every third partition.
 fn spread((topic_id, partition): PartitionId, count: usize) -> usize {
     const GOLDEN_RATIO: u32 = 0x9e37_79b9;
     let key = (topic_id.as_u128() as u32).wrapping_add(partition.cast_unsigned());

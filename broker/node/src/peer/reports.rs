@@ -60,7 +60,7 @@ pub(crate) struct Throughput {
     pub(crate) wait_ms: u64,
 }
 
-/// What a node has got over another node's connection for entries.
+/// What a node has received over another node's connection for entries.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct LinkReport {
     /// All bytes received over the connection. Parts of frames count too, because one large entry may take long.
@@ -94,13 +94,15 @@ pub struct MemoryReport {
     /// The memory that the node's process may use.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
-    /// The room for each kind of state, by its number. Empty if all have enough.
+    /// How short the node is of memory for each kind of state, indexed by the kind's number. Empty if all kinds have
+    /// enough.
     #[prost(enumeration = "MemoryRoom", repeated, tag = "2")]
     pub(crate) pressures: Vec<i32>,
-    /// What is left for partitions, ACLs and the like. Release 0.4 sends neither this nor the next field.
+    /// The memory that is left for partitions, ACLs and similar state. Release 0.4 sends neither this field nor
+    /// `max_replicas`.
     #[prost(uint64, optional, tag = "3")]
     pub(crate) free_bytes: Option<u64>,
-    /// How many replicas fit, including those that it has.
+    /// How many replicas fit into the node's memory, including those that it already has.
     #[prost(uint64, optional, tag = "4")]
     pub(crate) max_replicas: Option<u64>,
     /// Whether the node's segments have used up their memory, so that their leaders have to roll by size only. Release
@@ -109,7 +111,7 @@ pub struct MemoryReport {
     pub(crate) has_too_many_segments: bool,
 }
 
-/// A frame whose arrival is reported at once.
+/// A frame that tests a connection. The receiver reports its arrival at once.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LinkProbe {
     #[prost(fixed64, tag = "1")]
@@ -126,7 +128,8 @@ impl NodeReport {
         self.has_slow_disk || self.has_slow_links
     }
 
-    /// Whether this end finds its link with a node broken.
+    /// Whether the reporting node considers its link with `node_id` broken: it receives no heartbeats from that node,
+    /// or its entries do not arrive there.
     pub(crate) fn misses(&self, node_id: i32) -> bool {
         self.unheard.contains(&node_id) || self.stalled.contains(&node_id)
     }

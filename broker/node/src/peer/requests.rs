@@ -25,7 +25,7 @@ type ResponseHandler = Box<dyn FnOnce(Option<PeerResponse>, &mut dyn Outbox) + S
 
 struct PendingRequest {
     handler: ResponseHandler,
-    /// The node, if it was asked as the controller's leader.
+    /// The receiver's node id, if the request was sent to it as the controller's leader.
     controller: Option<i32>,
 }
 

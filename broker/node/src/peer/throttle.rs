@@ -24,7 +24,7 @@ pub(crate) struct Allowance {
     pub(crate) bytes: i64,
     /// The lowest rate that applies, in bytes per second.
     pub(crate) rate: u64,
-    /// Time until the debt is paid.
+    /// The time until the bytes that were sent beyond the rate limit are made up for, so that sending may resume.
     pub(crate) debt_ms: u64,
 }
 

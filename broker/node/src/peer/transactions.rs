@@ -75,13 +75,13 @@ pub struct KnownRequest {
     pub(crate) open: Vec<ProducerInPartition>,
 }
 
-/// What the coordinators of a node know.
+/// The response that says which open transactions the coordinators of a node know.
 #[derive(Clone, PartialEq, Message)]
 pub struct KnownResponse {
     /// The partitions of the coordinators' topic that have answered, and confirmed that they lead.
     #[prost(int32, repeated, tag = "1")]
     pub(crate) coordinators: Vec<i32>,
-    /// The transactions that one of them will end.
+    /// The requested transactions that one of the node's coordinators knows, and so will end.
     #[prost(message, repeated, tag = "2")]
     pub(crate) known: Vec<ProducerInPartition>,
 }

@@ -22,7 +22,7 @@ use crate::limits::{
 const PRIORITIES: usize = Priority::Move as usize + 1;
 /// Each priority may use the window's size divided by this number, however much the higher priorities use.
 const LEAST_SHARE: u64 = 8;
-/// An append is small below this part of the least window: 4 KiB.
+/// An append counts as small if it has at most the minimum window size divided by this number, which is 4 KiB.
 const SMALL_SHARE: u64 = 128;
 
 /// The priority of an append in a node's window, highest first. Each gets the capacity that the higher ones leave.
@@ -65,7 +65,8 @@ pub(crate) struct Credit {
     is_confirmed: bool,
 }
 
-/// Bytes of entries that a leader has appended, and not yet sent to a follower. Dropping it ends their count.
+/// Counts the bytes of entries that a leader has appended, and not yet sent to a follower. Dropping it subtracts them
+/// from the window's total.
 pub(crate) struct UnsentBytes {
     window: Arc<Window>,
     bytes: u64,
@@ -107,7 +108,8 @@ impl Window {
         Self { least_bytes, most_bytes: most_bytes.max(least_bytes), state: Mutex::new(state) }
     }
 
-    /// Takes capacity for entries that are at hand, if there is any and nobody waits for it.
+    /// Takes capacity for entries that are already in memory. Returns `None` if the window has none free, or other
+    /// leaders wait for it.
     pub(crate) fn take(self: &Arc<Self>, priority: Priority, bytes: u64) -> Option<Credit> {
         let mut state = self.state.lock();
         self.is_free(&mut state, priority).then(|| self.credit(&mut state, priority, bytes))
@@ -196,7 +198,8 @@ impl Window {
         self.most_bytes.min(self.least_bytes + state.confirmed.iter().sum::<u64>())
     }
 
-    /// A read is large enough for the follower to sync it, which writes it only once.
+    /// Returns the size of one log read for a follower. It is large enough for the follower to sync its segment, which
+    /// writes the entries only once.
     fn read_bytes(&self, state: &WindowState) -> u64 {
         RAFT_MESSAGE_BYTES.min((self.size(state) / 8).max(self.least_bytes * 3 / 4))
     }
@@ -205,7 +208,7 @@ impl Window {
         state.first_in(priority as usize).is_none() && self.has_capacity(state, priority)
     }
 
-    /// Whether a priority has any capacity left. That admits one message, however large it is.
+    /// Whether a priority has any capacity left in the window. Any capacity admits one message, however large it is.
     fn has_capacity(&self, state: &WindowState, priority: Priority) -> bool {
         if planted!(WindowIgnored) {
             return true;
@@ -247,7 +250,7 @@ impl Credit {
         self.bytes
     }
 
-    /// Sets its size to that of the entries that were read.
+    /// Changes the size of this credit to the bytes of the entries that were actually read.
     pub(crate) fn resize(&mut self, bytes: u64) {
         if bytes != self.bytes {
             let in_flight = &mut self.window.state.lock().in_flight[self.priority as usize];
@@ -272,7 +275,8 @@ impl UnsentBytes {
         self.bytes += bytes;
     }
 
-    /// Subtracts entries that were sent. They may be older than this count.
+    /// Subtracts the bytes of entries that were sent. The count stops at 0, because the entries may have been appended
+    /// before it began.
     pub(crate) fn subtract(&mut self, bytes: u64) {
         let bytes = bytes.min(self.bytes);
         self.window.state.lock().unsent_bytes -= bytes;

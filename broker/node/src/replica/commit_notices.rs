@@ -9,12 +9,13 @@ use raft::eraftpb::{Message, MessageType};
 
 use crate::replica::{Inner, Replica};
 
-/// The context of a confirmation from a follower without consumers. Release 0.3 sends 1, and takes no commit index from
-/// hibernation. So it counts as one with consumers, like the releases that send nothing.
+/// The context with which a follower's append response says that it has no consumers. Release 0.3 sends 1, and takes no
+/// commit index from a hibernation message. So it counts as having consumers, like the releases that send no context.
 const NO_CONSUMERS: &[u8] = &[2];
 
 impl<M: Machine> Replica<M> {
-    /// Says in a confirmation whether the commit index may wait.
+    /// Marks an append response if this follower has no consumers, so that the leader may delay sending it the commit
+    /// index.
     pub(super) fn report_consumers(&self, message: &mut Message) {
         if message.get_msg_type() != MessageType::MsgAppendResponse || self.is_internal {
             return;
@@ -30,7 +31,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// The last entry of whose commit a follower has to learn without delay.
+    /// Returns the index up to which a follower must be sent each new commit index at once: the last entry if it has
+    /// consumers, otherwise the last internal entry.
     pub(super) fn urgent_commit(&self, follower: u64) -> u64 {
         let has_consumers =
             self.leadership.pipelines().by_follower.get(&follower).is_none_or(|pipeline| pipeline.has_consumers);

@@ -38,8 +38,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Lets the commit index go along with the next flush. Otherwise a killed node would take the last records of an
-    /// idle partition for uncommitted, and let a leader with another history truncate them.
+    /// Adds the commit index to the next flush, without requesting one. Otherwise a killed node would treat the last
+    /// records of an idle partition as uncommitted, and let a leader with another history truncate them.
     pub(crate) fn queue_commit_index(&self, inner: &mut Inner<M>) {
         if planted!(MembersNotFlushed) {
             return;
@@ -63,8 +63,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Adds the fingerprint of the previous entry to an append, while the leader looks for the place where the
-    /// follower's log agrees with its own. Raft does not use the context of an append.
+    /// Adds the fingerprint of the previous entry to an append, while the leader probes for the index at which the
+    /// follower's log matches its own. It goes into the append's context, which Raft does not use.
     pub(crate) fn add_fingerprint(&self, message: &mut Message) {
         if message.get_msg_type() != MessageType::MsgAppend {
             return;
@@ -114,8 +114,8 @@ impl<M: Machine> Inner<M> {
         is_committed && !self.raft.has_entry(index, term)
     }
 
-    /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at
-    /// any, and the leader would never send the rest to be compared.
+    /// Lowers the index in Raft's response to an append that ends at `compared`. Raft confirms all committed entries
+    /// without comparing any, so the leader would never send the rest for comparison.
     pub(crate) fn confirm_only(&mut self, compared: u64) {
         let base = self.raft.store().base().index.0;
         self.raft.limit_confirmation(compared.max(base));

@@ -12,7 +12,8 @@ use crate::cluster::delays::Delay;
 use crate::limits::RAFT_TICK_MS;
 use crate::replica::{Inner, Replica};
 
-/// How long a replica has waited. It counts ticks, so a pause of the process adds nothing.
+/// How long a replica has waited for responses and for its flush. The times are counted in ticks, so a pause of the
+/// process adds nothing.
 #[derive(Default)]
 pub(super) struct Waits {
     /// The time that the replica has waited since the election clock started.
@@ -80,7 +81,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// How long the responses that this replica waits for may take.
+    /// Returns how long to extend the election timeout for slow responses, based on the latencies of the live voters or
+    /// of a transfer's target.
     fn patience_ms(&self, inner: &Inner<M>) -> u64 {
         let context = self.context();
         let raft = &inner.raft;

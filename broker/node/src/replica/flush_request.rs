@@ -57,7 +57,8 @@ impl<M: Machine> Replica<M> {
         true
     }
 
-    /// Tells the node now and then how much the log has grown, so that it gets a start point.
+    /// Adds appended bytes to the log's growth, and reports that to the node in large steps. The node saves a start
+    /// point for the partition that has grown most.
     fn report_growth(&self, inner: &mut Inner<M>, bytes: usize) {
         inner.unreported_growth += bytes;
         let step = self.context.growth_step_bytes.max(inner.least_reported_growth);
@@ -67,7 +68,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Returns `None` once this replica is offline. Its log may be deleted, and the journal must not hear of it again.
+    /// Returns this replica as the target of a flush, or `None` once it is offline. Its log may then be deleted, and
+    /// the journal must get no further records of it.
     pub(super) fn flush_target(&self) -> Option<Arc<dyn FlushTarget>> {
         if self.is_offline() {
             return None;

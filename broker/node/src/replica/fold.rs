@@ -47,7 +47,8 @@ impl<M: Machine> Inner<M> {
         LogEntry { id, frame }
     }
 
-    /// Appends these entries to the log, and folds those that were not held.
+    /// Appends the entries of `run` to the log, and folds those into the machine that were not already folded when they
+    /// were proposed.
     fn append_and_fold(&mut self, run: &mut Vec<LogEntry>) -> Result<(), StorageError> {
         let Some(first) = run.first() else { return Ok(()) };
         let timestamps = self.header_timestamps(first.id.term);
@@ -60,7 +61,7 @@ impl<M: Machine> Inner<M> {
         Ok(())
     }
 
-    /// Returns how reliable the headers of the next batches are, which the leader of `term` has accepted.
+    /// Returns whether the timestamps in the headers of batches from `term` were validated by that term's leader.
     ///
     /// Only the release of the current leader is known. A term never outlives its leader's process.
     fn header_timestamps(&self, term: LeaderEpoch) -> HeaderTimestamps {

@@ -34,7 +34,8 @@ impl<M: Machine> Replica<M> {
         inner.next_tick = None;
     }
 
-    /// Takes the leader's commit index and stops the Raft clock, unless something has happened in between.
+    /// Handles the leader's hibernation message: adopts its commit index and stops the Raft clock, unless the term, the
+    /// leader or the log has changed since.
     pub(super) fn follow_into_hibernation(&self, inner: &mut Inner<M>, message: &Hibernate, outbox: &mut dyn Outbox) {
         let raft = &inner.raft;
         let is_from_leader =

@@ -31,7 +31,7 @@ struct CommitTime {
     at: Monotonic,
 }
 
-/// How far a follower was, and when.
+/// The leader's record of how far a follower has caught up, and when.
 struct Follower {
     /// The commit that the follower has to reach next. It is kept until then, so that a follower which is always
     /// slightly behind still counts as caught up.
@@ -41,12 +41,12 @@ struct Follower {
     caught_up_at: Option<Monotonic>,
 }
 
-/// What the leader knows of a follower now.
+/// The current replication state of a follower, as its leader sees it.
 struct FollowerStatus {
     raft_id: u64,
     matched: u64,
     is_alive: bool,
-    /// How long its responses may take.
+    /// How long the follower's responses may take.
     patience_ms: u64,
 }
 

@@ -13,8 +13,8 @@ impl<M: Machine> Replica<M> {
         !self.is_controller && inner.raft.is_learner(raft_id)
     }
 
-    /// Whether a replica has to stay a learner. A voter would get the rest of the log at full speed, and even a few
-    /// entries can be large.
+    /// Whether a replica has to stay a learner, because it is throttled and was not sent the whole log yet. A voter
+    /// would get the rest of the log at full speed, and even a few entries can be large.
     pub(super) fn is_held_back(&self, inner: &Inner<M>, raft_id: u64) -> bool {
         let was_sent_all =
             inner.leadership.pipelines().by_follower.get(&raft_id).is_some_and(|pipeline| pipeline.was_sent_all);

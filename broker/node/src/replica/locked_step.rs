@@ -46,8 +46,8 @@ use crate::replica::unpersisted_readies::UnpersistedReady;
 use crate::replica::{Inner, Replica};
 
 impl<M: Machine> Replica<M> {
-    /// Runs `act` under the lock, with everything before and after it. Returns `None` if it panicked: then the replica
-    /// is offline.
+    /// Runs `act` under the replica's lock, with the pending Raft work before and after it. Returns `None` if it
+    /// panicked: then the replica is offline.
     pub(crate) fn locked_step<T>(
         self: &Arc<Self>,
         outbox: &mut dyn Outbox,
@@ -93,8 +93,8 @@ impl<M: Machine> Replica<M> {
         done
     }
 
-    /// Runs `act` under the lock, without the other steps. There is no outbox for results that the flusher leaves
-    /// meanwhile. They are due at once, and the next tick takes them, unless another step comes first.
+    /// Runs `act` under the replica's lock, without any Raft work before or after it. Flush results that arrive
+    /// meanwhile cannot be handled without an outbox, so they wait for the next tick or step.
     pub(crate) fn with_lock<T>(self: &Arc<Self>, act: impl FnOnce(&mut Inner<M>) -> T) -> T {
         let done = act(&mut self.lock());
         self.leave_mailbox_to_next_tick();
@@ -516,8 +516,8 @@ impl<M: Machine> Replica<M> {
         self.set_deadline(inner, at);
     }
 
-    /// Registers when the node wakes this replica. All replicas share the lock of the deadlines, but few steps change a
-    /// deadline.
+    /// Sets or clears the time at which the node wakes this replica. It does nothing if that time is unchanged, because
+    /// all replicas share the lock of the deadlines.
     fn set_deadline(self: &Arc<Self>, inner: &mut Inner<M>, at: Option<Monotonic>) {
         if inner.offline.is_none() && inner.registered_deadline != at {
             inner.registered_deadline = at;

@@ -10,7 +10,8 @@ use crate::error::ReplicaError;
 use crate::replica::{Inner, Replica};
 
 impl<M: Machine> Replica<M> {
-    /// Reserves the working memory of a request. Followers cannot reject its entry, so their nodes must have as much.
+    /// Reserves the working memory of a request. Followers cannot reject its entry, so this fails unless their nodes
+    /// have the same amount free.
     pub(super) fn reserve_memory(
         &self,
         inner: &Inner<M>,
@@ -30,7 +31,7 @@ impl<M: Machine> Inner<M> {
         }
     }
 
-    /// Returns the least room for more state on the nodes of all replicas.
+    /// Returns the worst shortage of memory for more state among the nodes of all replicas.
     pub(super) fn memory_pressure(&self) -> MemoryPressure {
         let Some(account) = &self.state_account else { return MemoryPressure::Enough };
         account.pressure(|node_id| self.has_replica_on(node_id))

@@ -188,7 +188,7 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) least_reported_growth: usize,
     /// Index of the last applied membership change.
     pub(crate) membership_index: Index,
-    /// The Ready that makes it durable that the change is committed.
+    /// The number of the Ready whose flush makes the commit of the last membership change durable.
     pub(crate) membership_ready: u64,
     /// Snapshots of rolls that are not applied yet.
     pub(crate) rolls: VecDeque<Snapshot>,
@@ -344,7 +344,8 @@ impl<M: Machine> Replica<M> {
         &self.reader
     }
 
-    /// What the bucket has, as of the last folded entry. `None` for a machine that is never tiered.
+    /// Returns the manifest of the partition's objects in the bucket, as of the last folded entry. `None` for a machine
+    /// that is never tiered.
     pub fn manifest(&self) -> Option<Arc<Manifest>> {
         self.manifest.read().clone()
     }
@@ -447,7 +448,8 @@ impl<M: Machine> Replica<M> {
         self.with_lock(|inner| act(inner.raft.mut_store()))
     }
 
-    /// Deletes the segments below a committed log start or row, except those that another replica still lacks.
+    /// Deletes the segments below a committed log start or tiered offset, except those that another replica still
+    /// lacks.
     pub(crate) fn trim(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_lock(|inner| {

@@ -54,7 +54,7 @@ pub(super) struct Pipeline {
     unconfirmed_ticks: u32,
 }
 
-/// A follower's message, and where Raft had its log before it.
+/// A follower's response, with Raft's progress for that follower from before the response was handled.
 pub(super) struct FollowerResponse {
     follower: u64,
     kind: ResponseKind,
@@ -70,7 +70,7 @@ enum ResponseKind {
 }
 
 impl Pipeline {
-    /// Returns this pipeline's capacity in the window to other partitions.
+    /// Releases this pipeline's share of the replication window, so that other partitions can use it.
     fn release(&mut self) {
         self.in_flight.clear();
         self.waiter = None;

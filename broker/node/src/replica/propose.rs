@@ -306,7 +306,7 @@ impl<M: Machine> Replica<M> {
         Ok(id)
     }
 
-    /// Returns the id that the entry gets.
+    /// Proposes a frame to Raft, and returns the id that its entry gets.
     fn give_to_raft(&self, inner: &mut Inner<M>, frame: Bytes) -> Result<EntryId, ReplicaError> {
         let expected = EntryId { index: inner.folded.index.next(), term: inner.epoch() };
         let entry = RaftEntry { data: frame, ..RaftEntry::default() };
@@ -343,7 +343,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Whether a segment has to end before it spans this long. It does not while a replica lacks the memory for more.
+    /// Whether the active segment has to roll before its timestamps span `span_ms`. It never has to while the node of
+    /// any replica lacks the memory for more segments.
     fn ends_segment(&self, inner: &Inner<M>, span_ms: i64) -> bool {
         // Records can only be compacted in a sealed segment.
         let max_lag_ms = if inner.config.compacts() { inner.config.max_compaction_lag_ms } else { i64::MAX };
@@ -408,7 +409,8 @@ impl<M: Machine> Inner<M> {
         if self.needs_read_index() { self.read_indexes.request() } else { 0 }
     }
 
-    /// Whether another leader may have been elected unnoticed (safety rule 19). A single voter has no rival.
+    /// Whether a reply needs a ReadIndex, because another leader may have been elected unnoticed (safety rule 19). That
+    /// cannot happen with a single voter.
     fn needs_read_index(&self) -> bool {
         if planted!(AnswersUnconfirmed) {
             return false;
@@ -421,7 +423,7 @@ impl<M: Machine> Inner<M> {
         self.why_not_serving().is_none() && !self.leadership.has_begun(self.raft.term())
     }
 
-    /// What the machine sees besides its own state.
+    /// Returns the topic's configuration and the cluster's state, which the machine sees besides its own state.
     fn environment(&self) -> (Arc<TopicConfig>, Arc<Cluster>) {
         (Arc::clone(&self.config), Arc::clone(&self.cluster))
     }

@@ -12,7 +12,7 @@ pub(crate) fn logger(key: &ReplicaKey, problems: &Arc<ReplicaProblems>) -> Logge
     Logger::root(Bridge { replica: key.to_string(), problems: Arc::clone(problems) }.fuse(), o!())
 }
 
-/// Adds the replica's name.
+/// Forwards the log messages of the Raft library to the node's log, with the replica's name added.
 struct Bridge {
     replica: String,
     problems: Arc<ReplicaProblems>,

@@ -125,8 +125,8 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.promotable()
     }
 
-    /// Ends a leadership or a campaign, and keeps the term. Raft would wait for a timeout, where the node already knows
-    /// better.
+    /// Ends a leadership or a campaign at once, and keeps the term. Raft alone would wait for an election timeout, even
+    /// if the node already knows that it cannot lead.
     pub(crate) fn step_down(&mut self) {
         let term = self.term();
         self.0.raft.become_follower(term, INVALID_ID);
@@ -173,7 +173,7 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.commit_to_current_term()
     }
 
-    /// Takes a commit index from the leader's message of hibernation, which is not one of Raft's. The caller has
+    /// Raises the commit index to that of the leader's hibernation message, which is not a Raft message. The caller has
     /// checked that this log has the leader's entry.
     pub(crate) fn commit_to(&mut self, index: u64) {
         self.0.raft.raft_log.commit_to(index);
@@ -213,7 +213,7 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.prs().iter().map(|(raft_id, progress)| (*raft_id, progress))
     }
 
-    /// Returns the same for the replicas that vote.
+    /// Returns the Raft id and the progress of each voter.
     pub(crate) fn voters(&self) -> impl Iterator<Item = (u64, &Progress)> {
         self.replicas().filter(|(raft_id, _)| self.is_voter(*raft_id))
     }
@@ -231,8 +231,8 @@ impl<S: Storage> RaftNode<S> {
         matched.get(rank).copied().unwrap_or(0)
     }
 
-    /// Keeps a leader from sending entries by itself. It knows nothing of the window that all partitions share to a
-    /// node.
+    /// Keeps Raft from sending entries to followers by itself, so that only the pipelines do. Raft is unaware of the
+    /// replication window that all partitions share to a node.
     pub(crate) fn leave_entries_to_pipelines(&mut self) {
         let own_id = self.id();
         for (_, progress) in self.0.raft.mut_prs().iter_mut().filter(|(raft_id, _)| **raft_id != own_id) {
@@ -247,8 +247,8 @@ impl<S: Storage> RaftNode<S> {
         }
     }
 
-    /// Continues right after the last entry that a follower has confirmed. Raft ends a probe only when new entries are
-    /// confirmed, and our probes have none.
+    /// Resumes replication right after the last entry that a follower has confirmed. Raft leaves its probe state only
+    /// when new entries are confirmed, and our probes carry none.
     pub(crate) fn continue_after_confirmed(&mut self, follower: u64) {
         if let Some(progress) = self.0.raft.mut_prs().get_mut(follower) {
             progress.become_replicate();
@@ -271,18 +271,18 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.election_elapsed
     }
 
-    /// Whether a follower no longer trusts its leader, and so accepts requests for votes.
+    /// Whether the leader's lease has expired on this follower, so that it accepts requests for votes.
     pub(crate) fn has_lease_expired(&self) -> bool {
         self.election_ticks() >= ELECTION_TICKS
     }
 
-    /// Ends that trust, because the node knows that there is no live leader. Only the random part of the timeout is
-    /// left.
+    /// Ends the leader's lease on this follower, because the node has found that there is no live leader. Only the
+    /// random part of the election timeout is left.
     pub(crate) fn expire_lease(&mut self) {
         self.0.raft.election_elapsed = self.election_ticks().max(ELECTION_TICKS);
     }
 
-    /// Gives a wait that begins now the whole timeout.
+    /// Restarts the election timeout, so that a wait that begins now gets all of it.
     pub(crate) fn restart_election_clock(&mut self) {
         self.0.raft.election_elapsed = 0;
     }
@@ -292,7 +292,8 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.election_elapsed = self.election_ticks().saturating_sub(1);
     }
 
-    /// Replaces the timeout that Raft has drawn from the process's random numbers, which no seed repeats.
+    /// Sets the randomized election timeout. Raft draws its own from an unseeded generator, which a simulation cannot
+    /// reproduce.
     pub(crate) fn set_election_timeout(&mut self, ticks: usize) {
         self.0.raft.set_randomized_election_timeout(ticks);
     }

@@ -180,8 +180,9 @@ impl<M: Machine> Replica<M> {
         inner.randomize_election_timeout(self.context().election_seed);
     }
 
-    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries.
-    /// Such a replica still votes, and campaigns after all others. So does one whose node is demoted.
+    /// Steps down if this leader's entries cannot reach a quorum; a leadership transfer would need those entries, too.
+    /// A replica that is cut off like this, or whose node is demoted, still votes, but gets the longest election
+    /// timeout.
     fn avoid_leading_if_unfit(&self, inner: &mut Inner<M>) {
         let reports = &self.context().reports;
         if !reports.has_own_trouble() {

@@ -149,13 +149,15 @@ impl Storage for RaftStorage {
         Ok(self.log.last().index.0.max(self.base.index.0))
     }
 
-    /// Snapshots are not sent in messages. The replica gets the segment files and starts again with them.
+    /// Always reports that no snapshot is available, because snapshots are not sent in Raft messages. The follower gets
+    /// the segment files instead, and restarts with them.
     fn snapshot(&self, _: u64, _: u64) -> raft::Result<Snapshot> {
         Err(StorageError::SnapshotTemporarilyUnavailable.into())
     }
 }
 
-/// The entry before the first one in the log, but none after the newest snapshot.
+/// Returns the entry before the first one that Raft may read: that before the log's first entry, but never one after
+/// the newest snapshot `saved`.
 fn entry_before_first(log: &Log, saved: EntryId) -> EntryId {
     let Some(first) = log.first().filter(|first| first.index <= saved.index) else { return saved };
     let before = Index(first.index.0.saturating_sub(1));

@@ -60,8 +60,8 @@ pub(super) fn roll_snapshot(machine: &impl Machine, id: EntryId, next_offset: Of
 }
 
 impl<M: Machine> RebuiltState<M> {
-    /// Takes the machine of the log's start point, if that is committed and follows the snapshot. Returns the last
-    /// folded entry.
+    /// Loads the machine from the log's start point, if that is committed and newer than the snapshot, to skip folding
+    /// the entries in between. Returns the index of the last folded entry.
     fn skip_to_start_point(&mut self, log: &Log, committed: Index) -> Result<Index, NodeError> {
         let begin = self.snapshot.id.index;
         let Some(point) = log.start_point() else { return Ok(begin) };

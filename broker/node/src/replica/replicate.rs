@@ -120,7 +120,8 @@ impl<M: Machine> Replica<M> {
         window.take(priority, bytes)
     }
 
-    /// Returns capacity for a follower's next entries. If there is none, the follower waits for its turn.
+    /// Takes capacity in the replication window for a follower's next entries. If there is none, it queues the follower
+    /// and returns `None`.
     fn credit_for_read(&self, inner: &mut Inner<M>, follower: u64) -> Option<Credit> {
         if !self.wants_entries(inner, follower) {
             return None;

@@ -26,8 +26,8 @@ impl<M: Machine> Replica<M> {
         inner
     }
 
-    /// Whether another thread keeps the lock. If not, this may have held it, so a locked step has to follow (safety
-    /// rule 15).
+    /// Whether another thread holds the replica's lock for longer than a short wait. If not, this call may have held
+    /// the lock itself, so a locked step has to follow (safety rule 15).
     pub(crate) fn is_blocked(&self) -> bool {
         // Only the first caller waits, or many blocked replicas would hold up ticks and messages after all.
         let was_blocked = self.was_blocked.load(Ordering::Relaxed);
@@ -41,8 +41,8 @@ impl<M: Machine> Replica<M> {
         self.was_blocked.load(Ordering::Relaxed) && self.inner.is_locked()
     }
 
-    /// Sends a keep-alive if `held` has the response to a heartbeat, and that to an earlier one still waits. Term and
-    /// vote must be durable (safety rule 3).
+    /// Sends the leader a keep-alive if `held` contains a heartbeat response while an earlier one still waits for its
+    /// flush. Term and vote must be durable (safety rule 3).
     pub(super) fn send_keep_alive(&self, inner: &Inner<M>, held: &[Message], outbox: &mut dyn Outbox) {
         if planted!(SlowFollowerIsSilent) {
             return;

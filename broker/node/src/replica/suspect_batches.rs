@@ -13,7 +13,7 @@ use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 /// Ranges that are fewer bytes apart than this are joined, because reading a range may begin this far before it.
 const JOINED_BYTES: usize = 64 << 10;
 
-/// What the next batch of a producer usually has.
+/// The producer epoch, sequence number and transactional flag that a producer's next batch is expected to have.
 #[derive(PartialEq, Eq)]
 struct Expected {
     epoch: i16,
@@ -30,7 +30,8 @@ pub(super) struct SuspectBatches {
 }
 
 impl SuspectBatches {
-    /// Takes the next batch of the log.
+    /// Examines the header of the log's next batch, and adds its entry to the suspect ranges if the header is
+    /// unexpected.
     pub(super) fn see(&mut self, index: Index, header: &BatchHeader) {
         if self.is_expected(header) {
             self.bytes_since_last += header.total_bytes();

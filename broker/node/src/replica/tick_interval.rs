@@ -13,7 +13,7 @@ use crate::replica::{Inner, Replica};
 /// What a replica remembers from one tick to the next.
 #[derive(Default)]
 pub(super) struct TickHistory {
-    /// The index of the last entry.
+    /// The index of the log's last entry at the previous tick.
     end: u64,
     /// The log had grown since the tick before.
     had_grown: bool,
@@ -21,7 +21,8 @@ pub(super) struct TickHistory {
     silent_ticks: u64,
 }
 
-/// What a tick does.
+/// The decisions for one tick of a replica: when the next is due, whether to send heartbeats, and whether it may
+/// hibernate.
 pub(super) struct TickPlan {
     pub(super) next_in_ms: u64,
     pub(super) needs_heartbeats: bool,

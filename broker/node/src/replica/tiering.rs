@@ -30,7 +30,7 @@ pub enum Found {
 
 /// A read that needs a block of an object.
 pub struct RemoteRange {
-    /// The row of that object, and the next few.
+    /// The manifest row of the object to read, followed by the next few rows for read-ahead.
     pub rows: Vec<Row>,
     /// The wanted offsets.
     pub offsets: Range<Offset>,
@@ -42,7 +42,8 @@ pub struct RemoteRange {
 }
 
 impl RemoteRange {
-    /// Takes the batches out of the first block that the trailer of the first row lists for the offsets.
+    /// Extracts the wanted batches from `block`, which must be the first block that the object's trailer lists for the
+    /// offsets. Returns `None` if no batch can be returned.
     pub fn slice(&self, block: &Block) -> Option<BlockSlice> {
         let mut slice = block.slice(self.offsets.clone(), self.max_bytes, self.isolation)?;
         if self.isolation == Isolation::ReadCommitted {
@@ -53,7 +54,8 @@ impl RemoteRange {
     }
 }
 
-/// Has readers skip the transactions of which a restore has brought only a part (tiering rule 17).
+/// Lists the transactions of which a restore has brought back only a part as aborted in `slice`, so that readers skip
+/// them (tiering rule 17).
 fn abort_cut_transactions(row: &Row, slice: &mut BlockSlice) {
     let end = row.offsets().end;
     for cut in &row.cut {
@@ -122,7 +124,8 @@ impl dyn Partition {
         Ok(Found::Nothing)
     }
 
-    /// Finds the batches to read for a take from a queue. [`Found::Nothing`] means a hole from there to `readable_end`.
+    /// Finds the batches that a queue wants to deliver. [`Found::Nothing`] means that there are no records from the
+    /// wanted offsets up to `readable_end`.
     pub fn find_wanted(&self, wanted: &Wanted, readable_end: Offset, max_bytes: usize) -> Result<Found, StorageError> {
         let isolation = if wanted.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let batch_at = |offset| self.find(offset..readable_end, 0, true, isolation);

@@ -27,13 +27,14 @@ pub(super) struct Backups {
     /// The bucket's ownership state when the leader last listed the partition's backups. If it changes, they are listed
     /// again.
     loaded: Option<Circumstances>,
-    /// Whether it was empty then, and has not been written to since.
+    /// Whether the partition's folder in the bucket was empty when it was listed, and has not been written to since.
     pub(super) is_unused: bool,
-    /// The pieces of the last finished round.
+    /// The pieces that the last finished backup round has uploaded or kept.
     backup: Backup,
-    /// The next round must not continue the last round's pieces: the disk has other batches, or a piece is gone.
+    /// Whether the next backup round must start from scratch, because the disk has other batches than the last round's
+    /// pieces, or a piece is gone.
     is_broken: bool,
-    /// The object of a row was missing from a listing, and no verification has started since.
+    /// Whether a listing lacked a tiered object, and no verification has started since.
     pub(super) needs_row_check: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
@@ -43,11 +44,12 @@ pub(super) struct Backups {
     has_finished_round: bool,
     /// This leader's last manifest. `None` if the pieces have changed since.
     saved: Option<LastManifest>,
-    /// The end of its last manifest, and the time up to which that has everything.
+    /// The offset at which this leader's last manifest ends.
     pub(super) saved_to: Offset,
     backed_up_at: Option<Timestamp>,
     closing: Option<Closing>,
-    /// Whether the pieces pass an open transaction without saying how it ends. No later round may continue them then.
+    /// Whether the pieces include part of an open transaction, without its outcome. No later backup round may continue
+    /// them then.
     is_final: bool,
     pub(super) lineage: Lineage,
     /// The manifests that this leader has written since the last sweep.
@@ -70,7 +72,8 @@ struct Closing {
     until: Monotonic,
 }
 
-/// When any of these changes, the folders may have manifests that the leader does not know.
+/// The state of the bucket's ownership and backup history. When it changes, the partition's folders may have manifests
+/// that the leader has not seen.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Circumstances {
     intrusions: u32,
@@ -78,18 +81,20 @@ struct Circumstances {
     foreign_origins: usize,
 }
 
-/// A backup that is being made.
+/// A backup round in progress, which uploads the partition's new records as pieces.
 struct Round {
     backup: Backup,
-    /// The last stable offset when it began, or the end of a closed partition.
+    /// The offset at which the round ends: the last stable offset when it began, or the end of a closed partition.
     until: Offset,
     passes_open_transaction: bool,
-    /// When it began, unless a transaction was open.
+    /// The time up to which the finished round will have all records: when it began, or `None` if a transaction was
+    /// open then.
     complete_at: Option<Timestamp>,
 }
 
 impl Backups {
-    /// Returns whether a job has something to do. A round without new records needs none.
+    /// Returns whether the partition's backup has work for a job. A due round without new records needs no job, and is
+    /// completed here.
     pub(super) fn look(&mut self, job: &Job, leader: &LeadingReplica, view: &View) -> bool {
         let manifest = leader.manifest();
         if self.loaded != Some(Circumstances::of(job)) {
@@ -119,7 +124,7 @@ impl Backups {
         false
     }
 
-    /// Makes the next round due.
+    /// Makes the next backup round due at once.
     pub(super) fn hurry(&mut self) {
         self.next_round = None;
     }
@@ -131,12 +136,13 @@ impl Backups {
         self.hurry();
     }
 
-    /// Goes back to normal rounds, because the partition takes records again.
+    /// Returns to normal backup rounds, because the closed partition accepts records again.
     pub(super) fn reopen(&mut self) {
         self.closing = None;
     }
 
-    /// Whether the bucket has a current manifest that reaches an offset, as far as the partition gets backups at all.
+    /// Whether the bucket has a current manifest that reaches `offset`. If backups are off, it is enough that no
+    /// manifest needs to be written.
     pub(super) fn has_reached(&self, job: &Job, leader: &LeadingReplica, offset: Offset) -> bool {
         let manifest = leader.manifest();
         if interval_ms(job, leader).is_none() {
@@ -145,12 +151,13 @@ impl Backups {
         !self.is_broken && self.has_saved(job, &manifest) && self.saved_to >= offset
     }
 
-    /// Returns how far the last manifest is known to have everything.
+    /// Returns the offset and the time up to which this leader's last manifest has all records, if that is known.
     pub(super) fn reach(&self) -> Option<Reach> {
         self.backed_up_at.map(|time| Reach { next_offset: self.saved_to.0, complete_at: time.0 })
     }
 
-    /// Finds what other writers have backed up.
+    /// Lists the partition's folders and compares the manifests of earlier leaders with the log, to find the backup
+    /// that this leader continues. It does so again only after the bucket's ownership or backup history has changed.
     pub(super) async fn load(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         let circumstances = Circumstances::of(job);
         if self.loaded == Some(circumstances) {
@@ -187,8 +194,8 @@ impl Backups {
         Ok(())
     }
 
-    /// Has the next round start again if a listing lacks a piece, and asks for a verification if it lacks the object of
-    /// a row.
+    /// Restarts the backup from scratch if `listing` lacks one of its pieces, and requests a verification if it lacks a
+    /// tiered object.
     pub(super) fn check_listing(&mut self, leader: &LeadingReplica, listing: &Listing) {
         let gone: Vec<Row> = self.pieces().filter(|piece| !listing.has(piece)).cloned().collect();
         for piece in &gone {
@@ -197,7 +204,8 @@ impl Backups {
         self.needs_row_check |= leader.manifest().rows().iter().any(|row| !listing.has(row));
     }
 
-    /// Has all pieces uploaded again at once. Until then, the partition counts as having no backup.
+    /// Handles a missing or damaged piece by scheduling a new upload of all pieces at once. Until that is done, the
+    /// partition counts as having no backup.
     pub(super) fn note_bad_piece(&mut self, bad: &Row) {
         self.is_broken = true;
         self.renewals.cancel();
@@ -214,7 +222,8 @@ impl Backups {
         self.backup.pieces.iter().chain(of_round).chain(self.renewals.pieces())
     }
 
-    /// Whether this leader's last manifest is as new as a committed one, and has replaced all others.
+    /// Whether this leader's last manifest in the bucket matches the log start and tiered offset of `manifest`, and has
+    /// replaced the manifests of all other writers.
     pub(super) fn has_saved(&self, job: &Job, manifest: &Manifest) -> bool {
         self.saved.is_some_and(|saved| {
             saved.log_start == manifest.log_start
@@ -250,7 +259,7 @@ impl Backups {
         saved.log_start == manifest.log_start.0 && saved.rows.iter().eq(manifest.rows()) && saved.backup == self.backup
     }
 
-    /// Takes the next step of a round, if one is due.
+    /// Uploads the next piece of the backup, if a round is due. It begins and finishes rounds as needed.
     pub(super) async fn upload_piece(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         if !self.is_round_due(job, leader) {
             return Ok(());
@@ -285,7 +294,8 @@ impl Backups {
         Ok(())
     }
 
-    /// Takes the next step of a renewal, if one is due.
+    /// Takes the next step of a renewal, if one is due. A renewal replaces the backup pieces that contain deleted
+    /// records.
     pub(super) async fn renew_piece(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         if interval_ms(job, leader).is_none() {
             self.renewals.cancel();
@@ -414,7 +424,8 @@ impl Backups {
         }
     }
 
-    /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.
+    /// Returns the offset from which new pieces can continue the backup, or `None` if the whole backup has to be
+    /// uploaded again.
     fn continuable(&self, leader: &LeadingReplica, manifest: &Manifest) -> Option<Offset> {
         let from = manifest.untiered_from();
         let reader = leader.replica.reader();
@@ -451,7 +462,7 @@ impl Circumstances {
 }
 
 impl Backup {
-    /// Whether the pieces continue the rows, without a hole or an overlap.
+    /// Whether the backup's pieces continue the tiered objects of `manifest`, without a gap or an overlap.
     fn follows(&self, manifest: &Manifest) -> bool {
         let from = manifest.untiered_from().0;
         let rows_end = manifest.rows().back().map_or(0, |row| row.next_offset);
@@ -459,7 +470,8 @@ impl Backup {
         (self.from..=self.to).contains(&from) && first.is_none_or(|first| first.base_offset >= rows_end)
     }
 
-    /// Drops the pieces that are deleted or have a row. Returns whether the others can be used.
+    /// Drops the pieces whose records have since been deleted or tiered. Returns `false`, and drops nothing, if the
+    /// pieces do not continue the tiered objects.
     fn cut_below(&mut self, manifest: &Manifest) -> bool {
         let follows = self.follows(manifest);
         if follows {
@@ -479,10 +491,9 @@ pub(super) fn interval_ms(job: &Job, leader: &LeadingReplica) -> Option<u64> {
     Some(interval_ms)
 }
 
-/// Returns the offsets of the next piece, and how many of the pieces before it stay.
-///
-/// It replaces small pieces of the same segment that have at most as many offsets as it. So a partition with a trickle
-/// of records has few objects, and each record is uploaded a few times.
+/// Returns how many of the backup's pieces stay, and the offsets of the next piece to upload. The new piece replaces
+/// preceding small pieces of the same segment that have at most as many offsets as it. So a partition with a trickle of
+/// records has few objects, and each record is uploaded only a few times.
 fn next_piece(leader: &LeadingReplica, backup: &Backup, until: Offset) -> Option<(usize, std::ops::Range<Offset>)> {
     let reader = leader.replica.reader();
     let segments = reader.segments();

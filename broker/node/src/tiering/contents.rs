@@ -10,17 +10,17 @@ use super::holds::Holder;
 use super::names::{BackupName, RestorePoint};
 use crate::base::bucket::{Bucket, BucketError};
 
-/// One listing of a folder.
+/// One listing of a partition's folder in the bucket.
 pub struct Contents {
-    /// The folder.
+    /// The folder that was listed.
     pub folder: Folder,
     /// The names of the manifests in the folder.
     pub manifests: BTreeSet<BackupName>,
-    /// The holds on them, whether they count or not.
+    /// The holds on the folder's manifests, including those that are no longer in effect.
     pub holds: Vec<(BackupName, Holder)>,
     /// The holds whose manifests are gone.
     orphans: Vec<(BackupName, Holder)>,
-    /// The keys of all its objects.
+    /// The keys of all objects in the folder.
     pub keys: Vec<String>,
     /// The lengths of the objects that hold records, by [`Row::name`].
     lengths: BTreeMap<u64, u64>,
@@ -58,7 +58,7 @@ impl Contents {
         self.lengths.get(&row.name) == Some(&row.bytes())
     }
 
-    /// Sorts the keys of a folder.
+    /// Builds a listing from the keys of a folder, by picking out its manifests and holds.
     pub fn of(folder: Folder, keys: Vec<String>) -> Self {
         let mut manifests = BTreeSet::new();
         let mut holds = Vec::new();
@@ -89,7 +89,8 @@ impl Contents {
         self.manifests.iter().rev().copied().filter(|name| writers.insert(name.writer)).collect()
     }
 
-    /// Returns the keys of these manifests, of the held ones, and of all objects that they name.
+    /// Returns the keys that must not be deleted: those of `manifests`, of the held manifests, and of all objects that
+    /// any of them names.
     pub(super) async fn needed_keys(
         &self,
         bucket: &dyn Bucket,
@@ -129,7 +130,7 @@ impl Contents {
     }
 }
 
-/// The objects of a partition that no longer exists, except those that are held.
+/// The objects of a deleted partition that may be removed from the bucket, because no hold keeps them.
 pub struct Leftovers {
     keys: Vec<String>,
     pub(super) has_held: bool,

@@ -67,7 +67,8 @@ fn term_of(leader: &LeadingReplica, offset: Offset) -> Option<i32> {
     manifest.epoch_of(offset).map(|term| term.0)
 }
 
-/// Whether anything has happened since a manifest was written by which a log can lose records.
+/// Whether the log may have lost records since the manifest `name` was written, for example in a recovery or a new
+/// backup history.
 fn may_have_gone_back(job: &Job, leader: &LeadingReplica, name: BackupName) -> bool {
     let image = job.node.image();
     let Some(partition) = image.partition(leader.folder.topic_id, leader.folder.partition) else { return true };

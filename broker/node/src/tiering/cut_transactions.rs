@@ -19,15 +19,17 @@ use super::led::LeadingReplica;
 use super::upload::unless_unreadable;
 use crate::limits::SMALL_UPLOAD_BYTES;
 
-/// What a leader remembers between its searches.
+/// The state that a leader keeps between its searches for transactions that the end of a backup cuts through.
 #[derive(Default)]
 pub(super) struct CutSearch {
-    /// Offsets without transactions. During a backlog of uploads, each manifest would read them again.
+    /// A range of offsets that is known to have no transactional batches. Without this cache, each manifest would read
+    /// them again during a backlog of uploads.
     plain: Range<Offset>,
 }
 
 impl CutSearch {
-    /// Returns the transactions that begin below `end`, unless they have committed and have no record from there on.
+    /// Returns the transactions that a backup which ends at `end` has only in part. These are all that begin below
+    /// `end` and finish later, except committed ones without records from `end` on.
     pub(super) async fn run(
         &mut self,
         job: &Job,

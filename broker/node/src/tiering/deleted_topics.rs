@@ -28,7 +28,7 @@ pub(super) struct TopicDeletions {
 struct Deletion {
     revision: u32,
     since: Monotonic,
-    /// When to look at its folder again, if something there had to stay.
+    /// When to check the topic's folders again, if some of their objects could not be deleted yet.
     retry_at: Monotonic,
 }
 
@@ -116,7 +116,8 @@ async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError>
     job.edit_bucket(BucketEdit::Emptied(topic_id.as_bytes().to_vec())).await
 }
 
-/// Checks that no restore of the topic has started the delay again.
+/// Fails unless this node still leads the controller and the deleted topic is still at `revision`. A restore of the
+/// topic restarts the deletion delay.
 async fn confirm_deletion(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError> {
     job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
     match job.node.image().bucket.deleted.get(&topic_id) {

@@ -16,7 +16,7 @@ pub(super) const OWNER: &str = "owner";
 /// The folder of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Folder {
-    /// The cluster that writes there.
+    /// The cluster that writes to the folder.
     pub cluster_id: Uuid,
     /// The topic.
     pub topic_id: Uuid,
@@ -24,7 +24,8 @@ pub struct Folder {
     pub partition: i32,
 }
 
-/// What the bucket has of a partition: all records from its log start to its end.
+/// A partition's manifest as it is stored in the bucket. It names the objects that hold all records from the log start
+/// to the end of the backup.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SavedManifest {
     /// The log start.
@@ -33,40 +34,42 @@ pub struct SavedManifest {
     /// The offset up to which the bucket has the log.
     #[prost(int64, tag = "2")]
     pub next_offset: i64,
-    /// The term of the leader that wrote it.
+    /// The term of the leader that wrote the manifest.
     #[prost(int32, tag = "3")]
     pub term: i32,
-    /// When it was written.
+    /// When the manifest was written, in ms since 1970.
     #[prost(int64, tag = "4")]
     pub saved_at: i64,
-    /// The committed rows.
+    /// The committed rows of the partition's manifest, one for each tiered object.
     #[prost(message, repeated, tag = "5")]
     pub rows: Vec<Row>,
-    /// The backup of the records after the last row.
+    /// The backup of the records after the last tiered object.
     #[prost(message, required, tag = "6")]
     pub backup: Backup,
-    /// The keys of other writers' last manifests that this one has replaced, or that are held.
+    /// The keys of other writers' last manifests that this manifest has replaced, or that a hold keeps.
     #[prost(string, repeated, tag = "7")]
     pub settled: Vec<String>,
-    /// The transactions that a restore leaves out (tiering rule 17).
+    /// The transactions that the backup has only in part, and that a restore leaves out (tiering rule 17).
     #[prost(message, repeated, tag = "8")]
     pub cut: Vec<CutTransaction>,
-    /// Until when the writer's previous manifest had everything. An idle partition writes no manifest that would say
-    /// so.
+    /// The offset and time up to which the writer's previous manifest had all records. It is recorded here because an
+    /// idle partition writes no manifest to update that time.
     #[prost(message, optional, tag = "9")]
     pub previous: Option<Reach>,
-    /// The cluster's uptime when the pause before the next renewal began.
+    /// The cluster's uptime when the pause began that precedes the next renewal, which replaces pieces with deleted
+    /// records.
     #[prost(uint64, optional, tag = "10")]
     pub renewal_paused_at: Option<u64>,
 }
 
-/// The pieces of a backup: objects without a row in the partition's machine.
+/// The backup of a partition's untiered records. Its objects are called pieces, and the partition's state machine has
+/// no rows for them.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Backup {
-    /// The first offset that they cover.
+    /// The first offset that the pieces cover.
     #[prost(int64, tag = "1")]
     pub from: i64,
-    /// The offset after the last one.
+    /// The offset after the last one that the pieces cover.
     #[prost(int64, tag = "2")]
     pub to: i64,
     /// The CRC of the batch before `to`. It tells a new leader whether its log is the one that was backed up.
@@ -109,7 +112,8 @@ impl Folder {
         format!("{}/{MANIFEST}{name}", self.key())
     }
 
-    /// Returns the key of the object that says since when the folder's garbage has waited.
+    /// Returns the key of the object that records since when each unneeded object in the folder has waited for its
+    /// deletion.
     pub(super) fn garbage_key(&self) -> String {
         format!("{}/garbage", self.key())
     }
@@ -133,13 +137,13 @@ impl SavedManifest {
         }
     }
 
-    /// Returns all objects that it names, in order.
+    /// Returns all objects that the manifest names, in offset order.
     pub fn objects(&self) -> impl Iterator<Item = &Row> {
         self.rows.iter().chain(&self.backup.pieces)
     }
 }
 
-/// Reads what [`Folder::manifest_key`] has made.
+/// Parses a key from [`Folder::manifest_key`] into its folder and manifest name.
 pub(super) fn parse_manifest_key(key: &str) -> Option<(Folder, BackupName)> {
     let [cluster_id, topic_id, partition, name] = key.split('/').collect::<Vec<_>>()[..] else { return None };
     let folder = Folder {
@@ -155,7 +159,7 @@ pub fn cluster_key(cluster_id: Uuid, name: &str) -> String {
     format!("{cluster_id}/{name}")
 }
 
-/// Returns the bytes of a small object: a version, the message, and the CRC of both.
+/// Encodes a message as a small object: a format version, the message, and the CRC of both.
 pub fn seal(message: &impl Message) -> Bytes {
     let mut bytes = Vec::with_capacity(message.encoded_len() + 5);
     bytes.put_u8(VERSION);
@@ -164,7 +168,7 @@ pub fn seal(message: &impl Message) -> Bytes {
     bytes.into()
 }
 
-/// Reads what [`seal`] has made.
+/// Decodes an object that [`seal`] has encoded, and checks its CRC and version. `key` is only for error messages.
 pub fn unseal<M: Message + Default>(key: &str, bytes: Bytes) -> Result<M, BucketError> {
     let damaged = || BucketError::Damaged(format!("the object {key} has a wrong length or CRC"));
     let (checked, crc) = bytes.split_last_chunk().ok_or_else(damaged)?;

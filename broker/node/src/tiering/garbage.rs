@@ -10,7 +10,8 @@ use highwater_core::controller::uptime::Uptime;
 use highwater_protocol::ids::Monotonic;
 use prost::Message;
 
-/// The waits of the objects in one folder, by a hash of their keys: a day of backups leaves thousands.
+/// Since when each unneeded object in one folder has waited for its deletion. The map is keyed by a hash of the
+/// object's key, because a day of backups leaves thousands.
 #[derive(Default)]
 pub struct Garbage(BTreeMap<u64, Wait>);
 
@@ -18,7 +19,8 @@ pub struct Garbage(BTreeMap<u64, Wait>);
 struct Wait {
     /// When this leader first found the object to be garbage.
     since: Monotonic,
-    /// An [`Uptime::stamp`] from after the first leader found that.
+    /// An [`Uptime::stamp`] from after any leader first found the object to be garbage. A later leader continues the
+    /// deletion delay from it.
     stamp: Option<u64>,
 }
 
@@ -26,13 +28,14 @@ struct Wait {
 /// changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SavedGarbage {
-    /// The hashes of the keys.
+    /// The hashes of the keys of the unneeded objects.
     #[prost(fixed64, repeated, tag = "1")]
     hashes: Vec<u64>,
-    /// The stamp of each key, in the order of `hashes`.
+    /// The uptime stamp from which each object's deletion delay counts, in the order of `hashes`.
     #[prost(uint64, repeated, tag = "2")]
     stamps: Vec<u64>,
-    /// The history, and the count of intrusions. After a change of either, the stamps may be of another clock.
+    /// The number of the cluster's backup history. If it or `intrusions` has changed since, the stamps may come from
+    /// another uptime clock.
     #[prost(uint32, tag = "3")]
     history: u32,
     #[prost(uint32, tag = "4")]
@@ -40,7 +43,8 @@ pub struct SavedGarbage {
 }
 
 impl Garbage {
-    /// Continues the waits of an earlier leader, unless the cluster has gone back or changed hands since.
+    /// Continues the deletion delays that an earlier leader has saved. They are discarded if the cluster's backup
+    /// history or the bucket's owner has changed since.
     pub fn resume(saved: &SavedGarbage, bucket: &BucketState, now: Monotonic) -> Self {
         let mut waits = BTreeMap::new();
         if saved.history == bucket.history.number && saved.intrusions == bucket.intrusions() {
@@ -51,7 +55,8 @@ impl Garbage {
         Self(waits)
     }
 
-    /// Makes these keys the only garbage. Returns those that have been garbage for the whole delay.
+    /// Replaces the set of unneeded objects with `keys`. Returns the keys that have been unneeded for at least
+    /// `delay_ms`.
     pub fn update(&mut self, keys: Vec<String>, now: Monotonic, uptime: Uptime, delay_ms: u64) -> Vec<String> {
         let before = std::mem::take(&mut self.0);
         let mut due = Vec::new();
@@ -72,12 +77,14 @@ impl Garbage {
         due
     }
 
-    /// Whether some waits cannot be saved until [`Self::stamp`] is called.
+    /// Whether some objects have no uptime stamp yet, so that their deletion delays cannot be saved until
+    /// [`Self::stamp`] is called.
     pub fn lacks_stamps(&self) -> bool {
         self.0.values().any(|wait| wait.stamp.is_none())
     }
 
-    /// Stamps the new waits. The controller must have confirmed the uptime after they began.
+    /// Stamps the newly unneeded objects with the cluster's uptime. The controller must have confirmed that uptime
+    /// after they were found.
     pub fn stamp(&mut self, confirmed: Uptime) {
         let latest = confirmed.stamp();
         for wait in self.0.values_mut() {
@@ -86,7 +93,7 @@ impl Garbage {
         }
     }
 
-    /// Returns the waits that have stamps, unless there is none.
+    /// Returns the stamped objects in the form that is stored in the bucket, or `None` if there are none.
     pub fn to_saved(&self, bucket: &BucketState) -> Option<SavedGarbage> {
         let stamped = self.0.iter().filter_map(|(hash, wait)| Some((*hash, wait.stamp?)));
         let (hashes, stamps): (Vec<u64>, Vec<u64>) = stamped.unzip();
@@ -98,7 +105,7 @@ impl Garbage {
         self.0.is_empty()
     }
 
-    /// Ends the waits of deleted objects.
+    /// Stops tracking the objects with these keys, because they have been deleted.
     pub(super) fn forget(&mut self, keys: &[String]) {
         for key in keys {
             self.0.remove(&key_hash(key));

@@ -18,20 +18,22 @@ const MARKERS: &str = "holds";
 pub enum Holder {
     /// The manifest is the last one of this abandoned backup series, and has records that the current series lacks.
     History(u32),
-    /// This cluster was restored from the manifest, and has not taken over.
+    /// The cluster with this id was restored from the manifest, and has not taken over its folder.
     Cluster(Uuid),
-    /// This topic is being restored from the manifest. Such a hold has no marker, and is deleted like garbage.
+    /// A topic is being restored from the manifest. This kind of hold has no marker object, and is deleted like garbage
+    /// after the delay.
     Topic(Uuid),
 }
 
-/// Says that the holds of one holder in one topic count.
+/// An object in the bucket that keeps the holds of one holder in one topic in effect. Deleting it releases those holds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Marker {
     /// The cluster whose folder has the held manifests.
     pub cluster_id: Uuid,
-    /// The holder.
+    /// The holder whose holds the marker keeps in effect.
     pub holder: Holder,
-    /// The topic. Nil stands for the state of a history, or for all objects in the folder if the holder is a cluster.
+    /// The topic of the held manifests. Nil stands for the cluster state of a backup history, or for all objects in the
+    /// folder if the holder is a cluster.
     pub topic_id: Uuid,
 }
 
@@ -44,12 +46,13 @@ impl Holder {
         bucket.put(&self.key(folder, name), seal(&())).await
     }
 
-    /// Returns the key of its hold on a manifest.
+    /// Returns the key of this holder's hold on the manifest `name`.
     pub fn key(self, folder: Folder, name: BackupName) -> String {
         format!("{}.{self}", folder.manifest_key(name))
     }
 
-    /// Whether its holds in a folder count.
+    /// Whether this holder's holds in `folder` are in effect. Except for a topic's holds, that needs their marker, and
+    /// a holder that still exists.
     pub async fn counts(self, bucket: &dyn Bucket, folder: Folder) -> Result<bool, BucketError> {
         match self {
             Self::Topic(_) => Ok(true),
@@ -59,7 +62,7 @@ impl Holder {
         }
     }
 
-    /// Whether it is a cluster whose folder was deleted, as after a rehearsal.
+    /// Whether this holder is a cluster whose own folder was deleted, as after a test restore.
     pub async fn is_gone(self, bucket: &dyn Bucket) -> Result<bool, BucketError> {
         let Self::Cluster(cluster_id) = self else { return Ok(false) };
         Ok(!exists(bucket, &cluster_key(cluster_id, OWNER)).await?)
@@ -98,7 +101,8 @@ impl Marker {
         Ok(markers)
     }
 
-    /// Whether a cluster that once owned a folder may need any object in it. Its manifests are in its own folder.
+    /// Whether a cluster that once owned the folder of `cluster_id` may need any object in it. That cluster's manifests
+    /// are in its own folder, so it pins the whole folder.
     pub async fn is_whole_folder_pinned(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<bool, BucketError> {
         for Self { holder, topic_id, .. } in Self::list(bucket, cluster_id).await? {
             if topic_id.is_nil() && matches!(holder, Holder::Cluster(_)) && !holder.is_gone(bucket).await? {
@@ -121,7 +125,7 @@ impl Marker {
         bucket.put(&self.key(), seal(&time_ms)).await
     }
 
-    /// Reads that time.
+    /// Reads the time of the held backup that is stored in the marker, in ms since 1970.
     pub async fn time_ms(self, bucket: &dyn Bucket) -> Result<i64, BucketError> {
         let key = self.key();
         unseal(&key, bucket.get(&key, None).await?)

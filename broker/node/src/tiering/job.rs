@@ -27,7 +27,7 @@ pub(super) enum JobError {
     /// The job cannot continue, for a reason that an operator should see.
     #[error("{0}")]
     Stuck(String),
-    /// The leader, the log or the owner has changed meanwhile. The next job starts from there.
+    /// The leader, the log or the bucket's owner has changed during the job. The next job starts from the new state.
     #[error("interrupted")]
     Interrupted,
 }
@@ -48,9 +48,10 @@ type Call = Box<dyn FnOnce(&Node, Clock, &mut dyn Outbox)>;
 pub(super) struct Shared {
     pub(super) clock: Cell<Clock>,
     pub(super) config: Cell<RemoteConfig>,
-    /// A job has failed, so `owner` is read early: that tells whether the whole bucket does.
+    /// Whether a job has failed, so that the object `owner` should be read early. That read shows whether the whole
+    /// bucket is failing.
     pub(super) needs_owner_check: Cell<bool>,
-    /// Counts the times that the bucket has come back. Back-offs from before that are void.
+    /// How often the bucket has recovered from an outage. A recovery cancels all earlier back-offs.
     pub(super) recoveries: Cell<u64>,
     calls: RefCell<Vec<Call>>,
     large_uploads: Cell<usize>,
@@ -79,7 +80,7 @@ pub(super) struct Job {
     pub(super) shared: Rc<Shared>,
 }
 
-/// The right to hold the parts of an upload in memory. Dropping it lets the next one begin.
+/// A permit for one large upload, which holds its parts in memory. Dropping it lets the next upload begin.
 pub(super) struct UploadSlot<'a>(&'a Shared);
 
 impl Drop for UploadSlot<'_> {
@@ -143,7 +144,7 @@ impl Job {
         UploadSlot(&self.shared)
     }
 
-    /// Logs a failure, but only now and then: a thousand partitions may have the same.
+    /// Logs the failure of a job, with a rate limit, because a thousand partitions may fail for the same reason.
     pub(super) fn log_failure(&self, of: &dyn std::fmt::Display, error: &JobError) {
         let now = self.clock().now;
         if self.shared.next_log.get() <= now {

@@ -20,7 +20,7 @@ use crate::node::bucket::tiering_status::JobStatus;
 use crate::replica::Replica;
 use crate::replica::typed_reply::narrow_reply;
 
-/// A replica in a term in which it leads.
+/// A replica that leads its partition, with the term in which it leads and its folder in the bucket.
 pub(super) struct LeadingReplica {
     pub(super) replica: Arc<Replica<DataMachine>>,
     pub(super) term: LeaderEpoch,
@@ -37,11 +37,11 @@ pub(super) struct LedPartition {
     tasks: RunningTasks,
     status: JobStatus,
     next_manifest: Monotonic,
-    /// The jobs in a row that have failed.
+    /// The number of consecutive jobs that have failed.
     failures: u32,
     /// The end of the back-off.
     retry_at: Monotonic,
-    /// The count of the bucket's recoveries when the back-off began. Another count ends it.
+    /// How often the bucket had recovered from an outage when the back-off began. A further recovery ends the back-off.
     recoveries: u64,
 }
 
@@ -54,7 +54,7 @@ impl LeadingReplica {
         }
     }
 
-    /// Returns the manifest as it is folded.
+    /// Returns the partition's manifest as of the last folded entry, which may not be committed yet.
     pub(super) fn manifest(&self) -> Arc<Manifest> {
         self.replica.manifest().unwrap_or_default()
     }
@@ -129,7 +129,8 @@ impl LedPartition {
         self.leader.view().is_ok()
     }
 
-    /// Publishes the status. Returns whether a job should run. Asks neither disk nor bucket.
+    /// Publishes the partition's tiering status, and returns whether a job should run for it. It does no I/O on the
+    /// disk or the bucket.
     pub(super) fn look(&mut self, job: &Job) -> bool {
         let leader = &self.leader;
         let clock = job.clock();
@@ -195,7 +196,8 @@ impl LedPartition {
         self.backups.needs_row_check || self.losses.is_check_due(job)
     }
 
-    /// Uploads at most one new object and one renewed piece, so that partitions take turns.
+    /// Runs one job of the partition. Outside a restore, it uploads at most one new object and one renewed piece, so
+    /// that partitions share the bucket fairly.
     async fn work(&mut self, job: &Job) -> Result<(), JobError> {
         let leader = &self.leader;
         let view = self.leader.view()?;
@@ -236,13 +238,13 @@ impl LedPartition {
     }
 }
 
-/// Whether tiering was switched off, and rows are left.
+/// Whether tiering was switched off while the partition's manifest still lists tiered objects.
 fn must_untier(leader: &LeadingReplica) -> bool {
     leader.manifest().tiered_to.0 > 0 && leader.replica.config().tiering.drops_rows()
 }
 
-/// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule
-/// 7).
+/// Removes all tiered objects from the partition's manifest, once the controller has confirmed that the settings which
+/// ask for that are current. This node may be cut off from the controller (tiering rule 7).
 async fn untier(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     // The reply tells this node how far the controller's log is committed.
     job.call(|node, clock, outbox| node.send_to_controller(controller::Request::no_change(), clock, outbox))

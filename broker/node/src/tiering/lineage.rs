@@ -21,19 +21,20 @@ use super::owner::{confirm_owner, owned_clusters};
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 
-/// What a leader knows about the manifests of its partition.
+/// Tracks how a leader's manifests relate to those that other writers have stored for its partition.
 #[derive(Default)]
 pub(super) struct Lineage {
-    /// [`BackupName::writer`], once it is drawn.
+    /// This leader's random [`BackupName::writer`], once it has been generated.
     writer: Option<u64>,
-    /// The highest history and sequence number in the folder. The image may be behind.
+    /// The highest backup history number that this leader has found in the folder or begun. The image may still have a
+    /// lower one.
     history: u32,
     sequence: u64,
-    /// The last settled manifest, by folder and writer.
+    /// The last manifest of each other writer that has been compared with the log, by folder and writer.
     settled: BTreeMap<(Folder, u64), BackupName>,
-    /// The manifests that none of this leader has replaced yet.
+    /// The manifests that no later manifest of this leader has replaced yet.
     unreplaced: BTreeSet<(Folder, BackupName)>,
-    /// The offset that a manifest must reach to replace them (tiering rule 15).
+    /// The offset that a new manifest must reach before it may replace the earlier ones (tiering rule 15).
     pub(super) must_reach: Offset,
     /// Whether the only backup is the one from which the partition was restored.
     pub(super) needs_plan: bool,
@@ -46,12 +47,12 @@ pub(super) struct Listing {
     pub(super) plan: Option<RestorePlan>,
 }
 
-/// What [`Lineage::settle`] has found.
+/// The result of [`Lineage::settle`], which compares the manifests of other writers with the leader's log.
 #[derive(Default)]
 pub(super) struct Settlement {
-    /// The newest manifest of the leader's own folder that was new to it, and that its log continues.
+    /// The newest manifest in the leader's own folder that it had not compared before, and that its log continues.
     pub(super) continued: Option<SavedManifest>,
-    /// Why a manifest could not be settled.
+    /// The error for a damaged manifest, which could not be compared with the log.
     pub(super) damage: Option<BucketError>,
 }
 
@@ -85,8 +86,9 @@ impl Listing {
 }
 
 impl Lineage {
-    /// Settles the manifests that are new to this leader. A majority must have confirmed after the listing that it
-    /// leads, or those of its successor would seem to be of another history.
+    /// Compares the log with the last manifest of each other writer that is new to this leader, and puts a hold on
+    /// those that the log does not continue. A quorum must have confirmed the leadership after the listing, or a
+    /// successor's manifests would seem to belong to another history.
     pub(super) async fn settle(
         &mut self,
         job: &Job,
@@ -137,12 +139,12 @@ impl Lineage {
         Ok(settlement)
     }
 
-    /// Returns the history in which the leader writes.
+    /// Returns the number of the backup history in which the leader writes its manifests.
     pub(super) fn history(&self, job: &Job) -> u32 {
         self.history.max(job.node.image().bucket.history.number)
     }
 
-    /// Returns a name that no object has had.
+    /// Returns a new, unique name for this leader's next manifest.
     pub(super) fn next_name(&mut self, job: &Job, leader: &LeadingReplica) -> BackupName {
         self.sequence += 1;
         BackupName {
@@ -159,7 +161,8 @@ impl Lineage {
         *self.writer.get_or_insert_with(|| job.random())
     }
 
-    /// Returns [`SavedManifest::settled`].
+    /// Returns the keys of the other writers' manifests that have been compared with the log, for
+    /// [`SavedManifest::settled`].
     pub(super) fn settled_keys(&self) -> Vec<String> {
         self.settled.iter().map(|((folder, _), name)| folder.manifest_key(*name)).collect()
     }
@@ -171,7 +174,7 @@ impl Lineage {
         self.needs_plan = false;
     }
 
-    /// Whether a manifest has replaced all others.
+    /// Whether the manifest `name` has replaced all other manifests of the partition.
     pub(super) fn is_replaced_by(&self, name: BackupName) -> bool {
         self.unreplaced.iter().all(|(_, unreplaced)| *unreplaced == name)
     }
@@ -186,7 +189,8 @@ impl Lineage {
         self.unreplaced.iter().filter(|(of, _)| *of == folder).map(|(_, name)| *name).collect()
     }
 
-    /// Keeps a manifest that the log does not continue.
+    /// Puts a hold on a manifest that the log does not continue, so that its backup is kept. If it is in the leader's
+    /// own folder, a new backup history begins.
     async fn leave(
         &mut self,
         job: &Job,
@@ -233,7 +237,7 @@ impl Lineage {
         Ok(())
     }
 
-    /// Lets the next manifest wait until it has all that the log has below an offset.
+    /// Requires the next manifest to reach the offset `end`, or the last stable offset if that is lower.
     fn require(&mut self, leader: &LeadingReplica, end: Offset) -> Result<(), JobError> {
         self.must_reach = self.must_reach.max(end.min(leader.view()?.last_stable_offset));
         Ok(())
@@ -248,7 +252,8 @@ impl Lineage {
         *last = name.max(*last);
     }
 
-    /// Takes over what an earlier writer has settled. By now the disk may lack the records that it compared.
+    /// Marks the manifests with these keys as compared, because an earlier writer has compared them with its log. By
+    /// now the disk may lack the records for another comparison.
     fn inherit(&mut self, leader: &LeadingReplica, keys: &[String]) {
         for (folder, name) in keys.iter().filter_map(|key| parse_manifest_key(key)) {
             if folder.topic_id == leader.folder.topic_id {

@@ -19,18 +19,19 @@ use crate::limits::{CHECKED_OBJECTS, FOLLOWER_UPLOAD_MS};
 use crate::node::bucket::local_copies::{Presence, Presences};
 use crate::replica::Replica;
 
-/// The next job for the files of one replica.
+/// The next job that checks the objects of a replica's local tiered segments, or uploads a missing one again.
 pub(super) struct FileJob {
     replica: Arc<Replica<DataMachine>>,
     folder: Folder,
     intrusions: u32,
     unchecked: Vec<Row>,
-    /// The objects whose upload is due, each with the number of those that have failed.
+    /// The missing objects whose upload is due, each with its number of failed uploads.
     missing: Vec<(Row, u32)>,
 }
 
 impl FileJob {
-    /// Returns the job of a replica, if it has work. Forgets the objects whose files are deleted.
+    /// Returns the next job for a replica's local tiered segments, if there is work. It also forgets the checks of
+    /// objects whose local files are deleted.
     pub(super) fn find(job: &Job, id: PartitionId) -> Option<Self> {
         let (topic_id, partition) = id;
         let replica = job.node.data(topic_id, partition)?;
@@ -63,7 +64,8 @@ impl FileJob {
         has_work.then_some(Self { replica, folder, intrusions, unchecked, missing })
     }
 
-    /// Checks some objects, or else uploads one. Returns whether the next job may follow at once.
+    /// Checks some unchecked objects in the bucket, or else uploads one missing object again. Returns whether it
+    /// succeeded, so that the next job may follow at once.
     pub(super) async fn run(self, job: &Job) -> bool {
         let done = if self.unchecked.is_empty() { self.upload_one(job).await } else { self.check(job).await };
         if let Err(error @ (JobError::Bucket(_) | JobError::Stuck(_))) = &done {

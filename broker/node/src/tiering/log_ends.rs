@@ -14,7 +14,7 @@ const ENDS: usize = 256;
 pub(super) struct LogEnds(VecDeque<(Offset, Timestamp)>);
 
 impl LogEnds {
-    /// Adds the present end. Of the earlier ones, about one for each interval stays.
+    /// Records the current high watermark. Of the earlier ones, about one per `interval_ms` is kept.
     pub(super) fn note(&mut self, end: Offset, now: Timestamp, interval_ms: u64) {
         let is_dense = self.0.iter().nth_back(1).is_some_and(|(_, time)| time.0.abs_diff(now.0) < interval_ms);
         let is_unchanged = self.0.back().is_some_and(|(last, _)| *last == end);
@@ -24,7 +24,8 @@ impl LogEnds {
         self.0.push_back((end, now));
     }
 
-    /// Returns the latest time at which the log ended at or below an offset, if that is news.
+    /// Removes the recorded log ends up to `offset`, and returns the time of the latest. Returns `None` if there are
+    /// none.
     pub(super) fn take_reached(&mut self, offset: Offset) -> Option<Timestamp> {
         let reached = self.0.partition_point(|(end, _)| *end <= offset);
         self.0.drain(..reached).next_back().map(|(_, time)| time)

@@ -59,30 +59,30 @@ use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS, CHECK_JOBS};
 use crate::node::Node;
 pub use crate::node::bucket::tiering_status::{BucketStatus, Ownership, RemoteStatus};
 
-/// All jobs of a node. It stays on one thread.
+/// Runs all tiering, backup and restore jobs of a node. It stays on one thread.
 #[derive(Default)]
 pub struct Tiering {
-    /// What the jobs use, and the state that they have built for it. Another bucket starts everything again.
+    /// The jobs and their state for the current bucket. They are dropped and started again if the bucket changes.
     jobs: Option<Jobs>,
 }
 
 struct Jobs {
     job: Job,
     running: Vec<Pin<Box<dyn Future<Output = Finished>>>>,
-    /// The state of the checks of the object `owner`. Like the other states here, it is `None` while its job runs.
+    /// The state of the checks of the object `owner`. It is `None` while their job runs and owns the state.
     owner: Option<OwnerChecks>,
     uptime: Option<UptimeCounter>,
     deleted: Option<TopicDeletions>,
     led: BTreeMap<PartitionId, Option<LedPartition>>,
-    /// The partitions that have work, in turn.
+    /// The led partitions that have work, in the order in which their jobs start.
     due: VecDeque<PartitionId>,
-    /// The replicas whose tiered files may need a job, in turn, and those that have one.
+    /// The replicas whose local tiered segments may need a job, in the order in which their jobs start.
     files_due: VecDeque<PartitionId>,
     files_running: BTreeSet<PartitionId>,
     next_scan: Monotonic,
 }
 
-/// The state that a job gives back.
+/// The state that a finished job returns to the scheduler.
 enum Finished {
     Owner(OwnerChecks),
     Uptime(UptimeCounter),
@@ -152,7 +152,7 @@ impl Jobs {
         }
     }
 
-    /// Follows the leaderships of this node, and finds the partitions that have work.
+    /// Updates the set of partitions that this node leads, and queues those that have work.
     fn scan(&mut self) {
         let job = &self.job;
         self.led.retain(|_, led| led.as_ref().is_none_or(LedPartition::is_current));
@@ -172,7 +172,7 @@ impl Jobs {
         }
     }
 
-    /// Queues the replicas that have rows.
+    /// Queues the replicas that have tiered objects, so that the objects of their local segments get checked.
     fn scan_files(&mut self) {
         let node = &self.job.node;
         let mut tiered = BTreeSet::new();
@@ -228,7 +228,7 @@ impl Jobs {
         }
     }
 
-    /// Returns whether a job has ended.
+    /// Polls all running jobs, and takes back the state of those that have finished. Returns whether any has finished.
     fn poll(&mut self, waker: &Waker) -> bool {
         let mut context = Context::from_waker(waker);
         let mut finished = Vec::new();

@@ -8,13 +8,14 @@ use highwater_protocol::ids::LeaderEpoch;
 /// The name of a manifest, or of a backup of state or groups. A later one sorts after an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct BackupName {
-    /// The history. Terms alone give no order, because a copy of the disks repeats them.
+    /// The number of the backup history. Terms alone give no order, because a cluster on a copy of the disks repeats
+    /// them.
     pub history: u32,
-    /// The term of the leader that wrote it.
+    /// The term of the leader that wrote the backup.
     pub term: i32,
-    /// Counts the backups.
+    /// The sequence number, which grows with each backup.
     pub sequence: u64,
-    /// When it was written, by that leader's clock.
+    /// When the backup was written, in ms since 1970 by its leader's clock.
     pub time_ms: i64,
     /// A random number that the leader drew for its term. Each backup of a writer replaces its earlier ones.
     pub writer: u64,
@@ -23,14 +24,14 @@ pub struct BackupName {
 /// Which backup to restore. The default is the newest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct RestorePoint {
-    /// Backups that were written later do not count.
+    /// The time to restore to, in ms since 1970. Backups that were written later are ignored.
     pub at_ms: Option<i64>,
-    /// A history that the cluster has left.
+    /// The number of an abandoned backup history to restore from.
     pub history: Option<u32>,
 }
 
 impl BackupName {
-    /// Returns the one name that a leader wrote again and again before `highwater.version` 11.
+    /// Returns the single name that the leader of `term` reused for all its backups before `highwater.version` 11.
     fn of_term(term: LeaderEpoch) -> Self {
         Self { term: term.0, ..Self::default() }
     }
@@ -41,7 +42,7 @@ impl BackupName {
         self.sequence == 0
     }
 
-    /// Reads a name, in exactly the form in which it is displayed.
+    /// Parses a backup name. Only the exact form in which names are displayed is accepted.
     pub fn parse(text: &str) -> Option<Self> {
         let name = match text.split('-').collect::<Vec<_>>()[..] {
             [term] => Self::of_term(LeaderEpoch(term.parse().ok()?)),
@@ -69,17 +70,18 @@ impl fmt::Display for BackupName {
 }
 
 impl RestorePoint {
-    /// Whether it stands for the newest backup.
+    /// Whether this restore point selects the newest backup, because it names neither a time nor a history.
     pub fn is_newest(self) -> bool {
         self == Self::default()
     }
 
-    /// Whether a backup of this time counts.
+    /// Whether a backup that was written at `time_ms` is not later than this restore point.
     pub fn includes(self, time_ms: i64) -> bool {
         self.at_ms.is_none_or(|at_ms| time_ms <= at_ms)
     }
 
-    /// Chooses among the backups of one thing.
+    /// Returns the backup among `names` that this restore point selects. All names must belong to the same partition or
+    /// other backed-up item.
     pub fn choose(self, names: impl Iterator<Item = BackupName> + Clone) -> Option<BackupName> {
         let in_time = names.filter(|name| self.includes(name.time_ms));
         let Some(history) = self.history else { return in_time.max() };

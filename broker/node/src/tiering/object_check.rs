@@ -7,14 +7,15 @@ use super::files::Folder;
 use super::job::Job;
 use crate::base::bucket::BucketError;
 
-/// How much of an object is read.
+/// How much of an object a check reads: only its trailer, or all blocks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Depth {
     Trailer,
     AllBlocks,
 }
 
-/// Fails only if the bucket does not tell.
+/// Whether the object of `row` exists in the bucket and has the right CRCs, as far as `depth` reads it. A missing or
+/// damaged object gives `false`; any other failure of the bucket is an error.
 pub(super) async fn is_intact(job: &Job, folder: Folder, row: &Row, depth: Depth) -> Result<bool, BucketError> {
     match has_right_crcs(job, &folder.key_of(row), row, depth).await {
         Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => Ok(false),

@@ -19,7 +19,7 @@ use crate::node::bucket::tiering_status::{BucketStatus, Ownership};
 /// The content of the object `owner`, which says which cluster owns the folder in the bucket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OwnerFile {
-    /// The cluster that wrote it.
+    /// The cluster that wrote the object `owner`.
     pub cluster_id: Uuid,
     /// The writing cluster's token at the time of the write.
     pub token: u64,
@@ -49,11 +49,11 @@ pub async fn read_owner(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<Option<
 pub(super) struct OwnerChecks {
     checked_at: Monotonic,
     pause_ms: u64,
-    /// The checks in a row that have not found the folder to be ours.
+    /// The number of consecutive checks that have failed, or have not found that this cluster owns the folder.
     failed_checks: u32,
     /// The owner in the image at the last check.
     seen_owner: Option<Owner>,
-    /// The origins in that image.
+    /// The clusters that this one was restored from, according to the image at the last check.
     seen_origins: Vec<Uuid>,
     written: Option<WrittenToken>,
 }
@@ -130,7 +130,8 @@ impl OwnerChecks {
         Ok(BucketStatus { ownership: ownership(job, stored), failure: None, foreign_origins })
     }
 
-    /// Takes the next step of the controller's leader. Returns what `owner` holds afterwards.
+    /// Does the work of the controller's leader: claims the folder, writes the newest token to the object `owner`, and
+    /// rotates the token when that is due. Returns the content of `owner` afterwards.
     async fn lead(&mut self, job: &Job, stored: Option<OwnerFile>) -> Result<Option<OwnerFile>, JobError> {
         let image = job.node.image();
         let owner = match &image.bucket.owner {
@@ -186,7 +187,8 @@ async fn confirm_controller(job: &Job) -> Result<(), JobError> {
     if job.clock().now <= deadline { Ok(()) } else { Err(JobError::Interrupted) }
 }
 
-/// Reads `owner` again, before a step that cannot be undone.
+/// Reads the object `owner` again, and fails unless this cluster still owns its folder. Call it before a step that
+/// cannot be undone.
 pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
     if is_ours(job, read(job, job.cluster_id()).await?) {
         return Ok(());
@@ -195,8 +197,8 @@ pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
     Err(JobError::Interrupted)
 }
 
-/// Returns this cluster, and those that it was restored from and has taken over, unless an earlier successor needs
-/// their objects.
+/// Returns the ids of the clusters whose folders this cluster owns: its own, and those that it was restored from and
+/// has taken over. A folder is left out if an earlier owner still needs its objects.
 pub(super) async fn owned_clusters(job: &Job) -> Result<Vec<Uuid>, JobError> {
     confirm_owner(job).await?;
     let mut owned = vec![job.cluster_id()];
@@ -214,7 +216,8 @@ async fn has_taken_over(job: &Job, origin: Uuid) -> Result<bool, BucketError> {
     Ok(stored.is_some_and(|file| file.cluster_id == job.cluster_id()))
 }
 
-/// A damaged `owner` counts as that of an unknown cluster, so that it can be taken over.
+/// Reads the object `owner` in a cluster's folder. A damaged one counts as that of an unknown cluster, so that the
+/// folder can be taken over.
 async fn read(job: &Job, cluster_id: Uuid) -> Result<Option<OwnerFile>, BucketError> {
     match read_owner(job.bucket.as_ref(), cluster_id).await {
         Err(BucketError::Damaged(_)) => Ok(Some(OwnerFile { cluster_id: Uuid::nil(), token: 0 })),
@@ -245,7 +248,8 @@ fn ownership(job: &Job, stored: Option<OwnerFile>) -> Ownership {
     }
 }
 
-/// A copy of the cluster has to be stopped well before it could delete anything.
+/// Returns the interval between two rotations of the owner token. It is far below the deletion delay, so that a copy of
+/// the cluster is stopped well before it could delete anything.
 fn rotation_ms(job: &Job) -> u64 {
     OWNER_ROTATION_MS.min(job.config().delete_delay_ms / 4)
 }

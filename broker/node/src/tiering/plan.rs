@@ -21,10 +21,12 @@ use crate::peer::backups::Reach;
 /// clients ignore a leader whose epoch is below one that they have seen.
 const SKIPPED_TERMS: u64 = 1000;
 
-/// The plan. Fields may be added, but never changed or removed.
+/// The plan for the restore of one partition: what the bucket had of it at one moment. It is stored in the bucket, so
+/// fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 pub struct RestorePlan {
-    /// The manifest to restore. Its rows are all objects that exist, including pieces, each with its origin.
+    /// The manifest to restore. Its `rows` list all objects that exist, including backup pieces, each with the cluster
+    /// whose folder has it.
     #[prost(message, required, tag = "1")]
     manifest: SavedManifest,
     /// The topic whose folders have the objects.
@@ -42,8 +44,8 @@ pub struct RestorePlan {
 }
 
 impl RestorePlan {
-    /// Chooses a backup of a partition. Without one of its own, that is the one from which it was restored. Call
-    /// [`Self::check_objects`] next.
+    /// Returns the plan for the backup of a partition that `point` selects. A partition without a backup of its own
+    /// uses the plan from which it was restored. Call [`Self::check_objects`] next.
     pub async fn find(
         bucket: &dyn Bucket,
         contents: &Contents,
@@ -101,8 +103,8 @@ impl RestorePlan {
         }))
     }
 
-    /// Keeps its objects from being deleted. Returns false if that is impossible, because its manifest may be
-    /// overwritten.
+    /// Puts a hold on the plan's manifest, which keeps its objects from being deleted. Returns `false` if that is
+    /// impossible, because the manifest may be overwritten.
     pub async fn pin(&self, bucket: &dyn Bucket, holder: Holder) -> Result<bool, BucketError> {
         match parse_manifest_key(&self.manifest_key) {
             _ if self.objects().is_empty() => Ok(true),
@@ -111,7 +113,8 @@ impl RestorePlan {
         }
     }
 
-    /// Looks which of its objects exist. That comes after the pin, because any of them may go until then.
+    /// Checks which of the plan's objects exist, and moves the others to `missing`. Call it after pinning the plan,
+    /// because any object may be deleted until then.
     pub async fn check_objects(&mut self, bucket: &dyn Bucket, target: Folder) -> Result<(), BucketError> {
         let source = self.source(target);
         let folders = Contents::of_objects(bucket, source, self.objects()).await?;
@@ -121,7 +124,7 @@ impl RestorePlan {
         Ok(())
     }
 
-    /// Stores the plan for the partition that is to carry it out. That comes before the partition is created.
+    /// Stores the plan in the folder of the partition to restore. Call it before that partition is created.
     pub async fn save(&self, bucket: &dyn Bucket, target: Folder) -> Result<(), BucketError> {
         bucket.put(&target.plan_key(), seal(self)).await
     }
@@ -140,7 +143,7 @@ impl RestorePlan {
         }
     }
 
-    /// Whether no round of the backup had finished, so that it has only the tiered records.
+    /// Whether no backup round had finished, so that the backup has only the tiered records.
     pub fn is_unfinished(&self) -> bool {
         self.manifest.backup.complete_at == 0
     }
@@ -151,7 +154,7 @@ impl RestorePlan {
         self.is_unfinished() && self.objects().is_empty() && self.missing.is_empty()
     }
 
-    /// Whether it comes from a manifest of this folder.
+    /// Whether the plan was made from a manifest in `folder`.
     pub fn is_from(&self, folder: Folder) -> bool {
         parse_manifest_key(&self.manifest_key).is_some_and(|(source, _)| source == folder)
     }
@@ -183,30 +186,31 @@ impl RestorePlan {
         keys
     }
 
-    /// Whether it leaves out a transaction at its end.
+    /// Whether the backup ends within a transaction, which the restore leaves out.
     pub fn cuts_transaction(&self) -> bool {
         !self.manifest.cut.is_empty()
     }
 
-    /// The first offset that comes back.
+    /// Returns the first offset that the restore brings back.
     pub fn log_start(&self) -> Offset {
         Offset(self.manifest.log_start)
     }
 
-    /// The offset after the last one.
+    /// Returns the offset after the last record that the restore brings back.
     pub fn next_offset(&self) -> Offset {
         Offset(self.manifest.next_offset)
     }
 
-    /// The time up to which the bucket is known to have all records. A partition without new records has an old one.
+    /// Returns the time up to which the backup is known to have all records. For a partition without new records, this
+    /// time may be old.
     pub fn saved_at(&self) -> Timestamp {
         let last = self.objects().last().map(|row| row.age().0.min(row.uploaded_at));
         let complete_at = Some(self.manifest.backup.complete_at).filter(|time| *time > 0);
         Timestamp(complete_at.or(last).unwrap_or(self.manifest.saved_at))
     }
 
-    /// Returns the time up to which the next manifest shows this one to be complete, or 0. `None` if there is no next
-    /// one.
+    /// Returns the time up to which the following manifest shows that the plan's manifest had all records, or 0 if it
+    /// does not show that. Returns `None` if no manifest follows.
     pub async fn confirmed_until(&self, bucket: &dyn Bucket, contents: &Contents) -> Option<i64> {
         let (folder, name) = parse_manifest_key(&self.manifest_key)?;
         let next = *contents.manifests.iter().find(|later| **later > name)?;
@@ -222,7 +226,7 @@ impl RestorePlan {
         Some(same_end.map(|reach| reach.complete_at).fold(0, i64::max))
     }
 
-    /// The objects that exist, in order.
+    /// Returns the plan's objects that exist in the bucket, in offset order.
     pub fn objects(&self) -> &[Row] {
         &self.manifest.rows
     }
@@ -244,8 +248,8 @@ impl RestorePlan {
         ranges
     }
 
-    /// Returns where the partition begins. A tiered one leaves its records in the bucket, and any other copies them to
-    /// the disks.
+    /// Returns the offsets and the term at which the restored partition's log begins. A tiered partition leaves its
+    /// records in the bucket and begins at their end; any other copies them to the disks and begins at their start.
     pub fn beginning(&self, is_tiered: bool) -> Beginning {
         let SavedManifest { log_start, next_offset, term, .. } = self.manifest;
         let term = u64::from(term.unsigned_abs()) + SKIPPED_TERMS;
@@ -257,7 +261,8 @@ impl RestorePlan {
         Beginning { log_start: first, next_offset: first, term }
     }
 
-    /// The folder for [`Folder::key_of`] of its objects, which name their cluster themselves.
+    /// Returns the folder to pass to [`Folder::key_of`] for the plan's objects: `target` with the source topic's id.
+    /// Each object names its own cluster.
     pub(super) fn source(&self, target: Folder) -> Folder {
         Folder { topic_id: Uuid::from_slice(&self.topic_id).unwrap_or_default(), ..target }
     }

@@ -14,22 +14,24 @@ use super::job::{Job, JobError};
 use super::led::LeadingReplica;
 use super::upload::{gives_object, upload};
 
-/// The renewals of one leader.
+/// The state of one leader's renewals. A renewal replaces the backup pieces that contain records which compaction or a
+/// trim has deleted.
 #[derive(Default)]
 pub(super) struct Renewals {
-    /// When the last one began, or the term.
+    /// When the pause before the next renewal began: at the start of the last renewal, or of the term.
     paused_at: Option<Monotonic>,
-    /// The cluster's uptime when the last finished one began, under any leader. An old image only shortens a pause.
+    /// The cluster's uptime when the last finished renewal began, under any leader. An outdated image only shortens a
+    /// pause.
     pub(super) paused_at_uptime: Option<u64>,
-    /// The log at the start of the last finished one.
+    /// The log's deletions as of the start of the last finished renewal.
     compared: Option<Deletions>,
     running: Option<Renewal>,
-    /// The number of the last request of an operator, and of the last one that is served.
+    /// The number of the last renewal that an operator has requested.
     requested: u64,
     served: u64,
 }
 
-/// Changes whenever a log loses records.
+/// The log start and the number of rewrites of a log. One of them changes whenever records are deleted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Deletions {
     log_start: Offset,
@@ -39,7 +41,7 @@ struct Deletions {
 struct Renewal {
     deletions: Deletions,
     request: u64,
-    /// The cluster's uptime when it began.
+    /// The cluster's uptime when the renewal began.
     began_at: Option<u64>,
     /// The names of the pieces that are left to compare.
     unread: VecDeque<u64>,
@@ -48,7 +50,7 @@ struct Renewal {
 }
 
 impl Renewals {
-    /// Lets one begin without its pause. Returns the number for [`Self::has_served`].
+    /// Requests a renewal that begins without the usual pause. Returns the request's number for [`Self::has_served`].
     pub(super) fn request(&mut self) -> u64 {
         self.requested += 1;
         self.requested
@@ -62,7 +64,8 @@ impl Renewals {
         !self.has_served(self.requested)
     }
 
-    /// Returns the pieces that wait for the end of the renewal.
+    /// Returns the replacement pieces that the running renewal has uploaded. They join the backup when the renewal
+    /// ends.
     pub(super) fn pieces(&self) -> impl Iterator<Item = &Row> {
         self.running.iter().flat_map(|renewal| renewal.replacements.values().flatten())
     }
@@ -93,7 +96,8 @@ impl Renewals {
         has_paused && self.plan(job, leader, pieces).is_ok_and(|renewal| !renewal.unread.is_empty())
     }
 
-    /// Compares the next piece, or ends the renewal. Returns whether that calls for a new manifest.
+    /// Compares the next backup piece with the log and uploads a replacement if they differ, or ends the renewal.
+    /// Returns whether a new manifest is needed.
     pub(super) async fn step(
         &mut self,
         job: &Job,

@@ -22,8 +22,8 @@ use crate::node::coordination::effects::coordinator_partition;
 use crate::peer::backups::TaskRequest;
 use crate::peer::groups::GroupsRequest;
 
-/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new
-/// ones.
+/// When the restore of a topic next renews the pin on its backup. The pin is deleted like garbage after the deletion
+/// delay, so a long restore has to renew it.
 #[derive(Default)]
 pub(super) struct Pinning {
     due: Monotonic,
@@ -77,8 +77,8 @@ async fn resume_queue(job: &Job, group: SavedGroup) -> Result<(), JobError> {
     answer.await.map(drop).ok_or(JobError::Interrupted)
 }
 
-/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the
-/// other.
+/// Restores a tiered partition by adding the plan's objects to its manifest. Objects of another topic are copied first,
+/// because the retention of one topic would otherwise delete the records of the other.
 async fn add_rows(
     job: &Job,
     leader: &LeadingReplica,
@@ -121,7 +121,7 @@ async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Re
     Ok(own)
 }
 
-/// Appends the committed records at their old offsets.
+/// Restores an untiered partition by appending the committed records of the plan's objects at their old offsets.
 async fn copy_records(
     job: &Job,
     leader: &LeadingReplica,
@@ -167,7 +167,8 @@ async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> R
     leader.submit(job, batches.into_iter().map(TieringRequest::Copy).collect()).await.map(drop)
 }
 
-/// Stops the restore while any replica's disk is near its floor. That of a follower may be the smallest.
+/// Fails if `bytes` more would bring the disk of any live replica near its floor of free space. All are asked, because
+/// a follower's disk may be the smallest.
 async fn check_free_space(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
     let image = job.node.image();
     let partition = image.partition(leader.folder.topic_id, leader.folder.partition).ok_or(JobError::Interrupted)?;

@@ -24,14 +24,16 @@ use super::uptime::confirmed_uptime;
 use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
-/// The state of a partition's sweeps.
+/// The state of a partition's sweeps, which delete the objects in the bucket that nothing needs any more.
 pub(super) struct Sweeps {
     swept_at: Monotonic,
-    /// Whether the next sweep is the one at the start of the term, which continues the waits of earlier leaders.
+    /// Whether the next sweep is the first of the term, which continues the deletion delays that earlier leaders have
+    /// saved.
     must_resume: bool,
-    /// Whether a later one has succeeded.
+    /// Whether a regular sweep has succeeded. The one that resumes the deletion delays at the start of the term does
+    /// not count.
     has_run: bool,
-    /// The sweeps in a row that have failed.
+    /// The number of consecutive sweeps that have failed.
     failures: u32,
     garbage: Garbage,
     /// The manifests that the last sweep has seen, and those that this leader has written since.
@@ -39,7 +41,8 @@ pub(super) struct Sweeps {
     pub(super) failure: Option<String>,
 }
 
-/// What the object `garbage` holds. Fields may be added, but never changed or removed.
+/// The content of the object `garbage`, with which a later leader continues the deletion delays. Fields may be added,
+/// but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 struct SavedSweep {
     #[prost(message, required, tag = "1")]
@@ -47,12 +50,12 @@ struct SavedSweep {
     /// The hashes of the keys of all manifests that the sweep has seen.
     #[prost(fixed64, repeated, tag = "2")]
     manifests: Vec<u64>,
-    /// The [`BackupName::writer`] of its leader, whose later manifests name none of this garbage.
+    /// The [`BackupName::writer`] of the leader that swept. Its later manifests name none of the listed garbage.
     #[prost(fixed64, tag = "3")]
     writer: u64,
 }
 
-/// Returns the pause between two looks for garbage.
+/// Returns the pause between two sweeps of the bucket for garbage.
 pub(super) fn sweep_pause_ms(job: &Job) -> u64 {
     SWEEP_MS.min(job.config().delete_delay_ms / 4)
 }
@@ -70,7 +73,8 @@ impl Sweeps {
         }
     }
 
-    /// A partition that has never used the bucket is looked at when the term begins, and once more after a pause.
+    /// Whether a sweep is due. A partition that has never used the bucket is swept only when the term begins, and once
+    /// more after a pause.
     pub(super) fn is_due(&self, job: &Job, backups: &Backups) -> bool {
         let mut pause_ms = sweep_pause_ms(job);
         if self.failures > 0 {
@@ -151,7 +155,7 @@ impl Sweeps {
         deleted.and(saved)
     }
 
-    /// Takes over what the last sweep of an earlier leader knew. Without that, all waits start again.
+    /// Loads the state that the last sweep of an earlier leader has saved. Without it, all deletion delays start again.
     async fn resume(&mut self, job: &Job, listing: &Listing) -> Result<(), JobError> {
         let key = listing.own().folder.garbage_key();
         let saved: SavedSweep = match job.bucket.get(&key, None).await.and_then(|bytes| unseal(&key, bytes)) {
@@ -169,7 +173,8 @@ impl Sweeps {
         Ok(())
     }
 
-    /// Writes the waits into the folder. If there are none, it deletes those that an earlier sweep has saved.
+    /// Writes the running deletion delays to the folder's object `garbage`. If there are none, it deletes the object
+    /// that an earlier sweep has saved.
     async fn save(&mut self, job: &Job, folder: Folder, backups: &mut Backups, is_saved: bool) -> Result<(), JobError> {
         if !job.node.image().has_uptime() {
             return Ok(());
@@ -223,14 +228,15 @@ impl Sweeps {
         Ok(needed)
     }
 
-    /// Returns the manifests that have turned up since the last sweep. They may name objects whose delay has already
-    /// begun.
+    /// Returns the manifests that have appeared since the last sweep. They may name objects whose deletion delay has
+    /// already begun.
     fn late_manifests(&self, contents: &Contents) -> Vec<BackupName> {
         let Some(known) = self.known.get(&contents.folder) else { return Vec::new() };
         contents.manifests.difference(known).copied().collect()
     }
 
-    /// Deletes those of the objects that have been garbage for the whole delay.
+    /// Records `garbage` as the set of unneeded objects, and deletes those that have been unneeded for the whole
+    /// deletion delay.
     async fn delete_due(&mut self, job: &Job, garbage: BTreeSet<&str>) -> Result<(), JobError> {
         let keys = garbage.into_iter().map(str::to_owned).collect();
         let uptime = job.node.image().bucket.uptime;

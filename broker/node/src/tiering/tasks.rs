@@ -13,7 +13,7 @@ use super::verification::{Losses, Reading, Verification, known_objects};
 use crate::limits::{CLOSED_MS, LOST_RANGES};
 use crate::peer::backups::{LostRange, TaskKind, TaskReport};
 
-/// The tasks that have begun, by id.
+/// The backup tasks that have begun in a partition, by id.
 #[derive(Default)]
 pub(super) struct RunningTasks(BTreeMap<u64, RunningTask>);
 
@@ -21,28 +21,29 @@ struct RunningTask {
     verification: Verification,
     /// The offset that the backup must reach.
     until: Offset,
-    /// The number of the renewal that this task has asked for.
+    /// The request number of the renewal of backup pieces that this task waits for.
     renewal: Option<u64>,
 }
 
-/// What the tasks of a partition need next. A later one is more urgent.
+/// What the backup tasks of a partition need next. A later variant is more urgent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
     Nothing,
-    /// The tasks wait for the backup, which asks for its own jobs.
+    /// The tasks wait for the backup, which schedules its own jobs.
     Backup,
     Job,
 }
 
 impl RunningTasks {
-    /// Lets the next round begin at once if a task waits for records that it would upload.
+    /// Makes the next backup round due at once, if a task waits for records that the round would upload.
     pub(super) fn hurry(&self, backups: &mut Backups, view: &View) {
         if self.0.values().any(|task| backups.saved_to < task.until.min(view.last_stable_offset)) {
             backups.hurry();
         }
     }
 
-    /// Reports on each task. `failure` is that of the last job.
+    /// Updates the progress report of each backup task, and returns what the tasks need next. `failure` is the error of
+    /// the partition's last job.
     pub(super) fn look(
         &mut self,
         job: &Job,
@@ -87,7 +88,7 @@ impl RunningTasks {
         need
     }
 
-    /// Lets each task take a step.
+    /// Begins each new backup task of the partition, and lets each running one verify its next object.
     pub(super) async fn work(
         &mut self,
         job: &Job,

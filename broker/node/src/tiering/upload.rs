@@ -63,7 +63,7 @@ fn has_lagged(config: &TieringConfig, segment: &SegmentInfo, later: &[SegmentInf
     is_old || is_far || lag_ms < 0 && lag_bytes.is_none()
 }
 
-/// Uploads the rest of a segment, and commits its row.
+/// Uploads the untiered offsets of a segment as one object, and commits that object to the partition's manifest.
 pub(super) async fn tier(job: &Job, leader: &LeadingReplica, offsets: Range<Offset>) -> Result<(), JobError> {
     let manifest = leader.manifest();
     if manifest.rows().len() >= MAX_ROWS {
@@ -119,7 +119,8 @@ pub(super) async fn upload(
     store(job, &leader.replica, Some(leader), writer, &key, row).await.map(Some)
 }
 
-/// Writes the object of a row once more, if the replica's file gives the same bytes. The caller has an upload slot.
+/// Uploads a missing or damaged object again, if the replica's segment file yields the same bytes. The caller must hold
+/// an upload slot.
 pub(super) async fn upload_again(
     job: &Job,
     replica: &Arc<Replica<DataMachine>>,
@@ -138,7 +139,8 @@ pub(super) async fn upload_again(
     store(job, replica, None, new_writer(), key, row.clone()).await.map(drop)
 }
 
-/// Whether a writer gives the bytes that the object of a row has. Asks only the disk.
+/// Whether `writer` produces the same bytes as the object of `row`, by their CRC. It reads only the disk, not the
+/// bucket.
 pub(super) async fn gives_object(
     job: &Job,
     replica: &Arc<Replica<DataMachine>>,
@@ -174,7 +176,8 @@ async fn store(
     Ok(row)
 }
 
-/// Sends all blocks and the trailer. Returns the row with what they have shown.
+/// Uploads all blocks and the trailer of an object. Returns `row` with the object's end offset, sizes, CRC and
+/// timestamps filled in.
 async fn send(
     replica: &Arc<Replica<DataMachine>>,
     leader: Option<&LeadingReplica>,
@@ -207,7 +210,8 @@ async fn send(
     })
 }
 
-/// Reports a failure of the disk to the replica, which goes offline. Damaged bytes are never uploaded.
+/// Passes a successful read through, and reports a failed one to the replica, which may go offline. So damaged bytes
+/// are never uploaded.
 pub(super) async fn unless_unreadable<T>(
     job: &Job,
     replica: &Arc<Replica<DataMachine>>,
@@ -225,7 +229,7 @@ pub(super) async fn unless_unreadable<T>(
     }
 }
 
-/// Cuts the bytes of an object into parts. One that fits into a part takes a single request.
+/// Uploads the bytes of an object in parts. An object that fits into one part takes a single request.
 struct Sink<'a> {
     job: &'a Job,
     key: &'a str,

@@ -13,22 +13,23 @@ use super::job::Job;
 use crate::limits::{UPTIME_CONFIRMATION_MS, UPTIME_SLACK_MS, UPTIME_STEP_MS};
 use crate::node::bucket::tiering_status::Ownership;
 
-/// The state of the job that counts.
+/// The state of the job that counts the cluster's uptime on the controller's leader.
 #[derive(Default)]
 pub(super) struct UptimeCounter(Option<RunningStep>);
 
 #[derive(Clone, Copy)]
 struct RunningStep {
     term: LeaderEpoch,
-    /// When this node began to count in that term.
+    /// When this node began to count the uptime in `term`.
     led_since: Monotonic,
     from: Uptime,
-    /// When this node first saw that uptime committed.
+    /// When this node first saw the uptime `from` committed.
     since: Monotonic,
 }
 
 impl UptimeCounter {
-    /// Begins to measure a step if none is running. Returns whether it is time to end the running one.
+    /// Begins to measure the next increment of the cluster's uptime, if none is being measured. Returns whether it is
+    /// time to commit the current one.
     pub(super) fn look(&mut self, job: &Job) -> bool {
         let Some(term) = counting_term(job) else {
             self.0 = None;
@@ -49,7 +50,7 @@ impl UptimeCounter {
         step.since.after_ms(planned_ms.min(led_ms).max(UPTIME_STEP_MS.0)) <= now
     }
 
-    /// Commits the running step.
+    /// Commits the measured increment of the cluster's uptime to the controller.
     pub(super) async fn run(mut self, job: &Job) -> Self {
         let Some(RunningStep { from, since, .. }) = self.0 else { return self };
         let elapsed_ms = job.clock().now.0 - since.0;
@@ -61,7 +62,7 @@ impl UptimeCounter {
     }
 }
 
-/// Returns the usual length of a step.
+/// Returns the usual interval between two commits of the cluster's uptime.
 pub(super) fn step_ms(job: &Job) -> u64 {
     let (shortest_ms, longest_ms) = UPTIME_STEP_MS;
     (job.config().delete_delay_ms / 16).clamp(shortest_ms, longest_ms)
@@ -88,7 +89,8 @@ pub(super) async fn confirmed_uptime(job: &Job) -> Option<Uptime> {
     .await
 }
 
-/// Returns the controller's term, if this node has to count. A cluster that has lost its folder to another does not.
+/// Returns the controller's term if this node leads the controller and has to count the cluster's uptime. A cluster
+/// that has lost its folder in the bucket to another does not count.
 fn counting_term(job: &Job) -> Option<LeaderEpoch> {
     let term = job.node.controller().serving()?.epoch;
     let has_folder = matches!(job.node.bucket_status().ownership, Ownership::Ours | Ownership::Unknown);

@@ -16,12 +16,12 @@ use super::object_check::{Depth, is_intact};
 use crate::limits::LOSS_CHECK_MS;
 use crate::node::bucket::local_copies::Presence;
 
-/// The rows whose objects are gone or damaged, as of the last verification.
+/// The tiered objects of a partition that are gone or damaged, as of the last verification.
 #[derive(Default)]
 pub(super) struct Losses {
-    /// The lost rows, by first offset.
+    /// The manifest rows of the lost objects, by first offset.
     rows: BTreeMap<i64, (Row, Loss)>,
-    /// The verifications in a row that have found any.
+    /// The number of consecutive verifications that have found lost objects.
     repeats: u32,
     next_check: Monotonic,
 }
@@ -29,11 +29,11 @@ pub(super) struct Losses {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Loss {
     Gone,
-    /// A listing does not show that.
+    /// The object exists but fails its check, which a listing does not show.
     Damaged,
 }
 
-/// Which objects a verification reads, beside listing all.
+/// Which objects a verification reads in full, in addition to listing all of them.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reading {
     None,
@@ -50,17 +50,17 @@ pub(super) fn known_objects(job: &Job, leader: &LeadingReplica, manifest: &Manif
     objects
 }
 
-/// One verification.
+/// One running check of a partition's objects in the bucket against its manifest and backup.
 #[derive(Default)]
 pub(super) struct Verification {
     unread: VecDeque<Row>,
 
-    /// The pieces and manifests that were bad.
+    /// The number of backup pieces and manifests that were missing or damaged, and so are written again.
     pub(super) replaced: u64,
 }
 
 impl Verification {
-    /// Lists the objects, and reads the manifest back.
+    /// Begins a verification: looks for all of the partition's objects in a listing, and reads the last manifest back.
     pub(super) async fn begin(
         job: &Job,
         leader: &LeadingReplica,
@@ -108,7 +108,7 @@ impl Verification {
         self.unread.is_empty()
     }
 
-    /// Reads one object, so that uploads go on in between.
+    /// Reads and checks the next object. Each call reads only one, so that uploads can continue in between.
     pub(super) async fn read_next(
         &mut self,
         job: &Job,
@@ -149,12 +149,12 @@ impl Verification {
 }
 
 impl Losses {
-    /// Returns the rows in order.
+    /// Returns the manifest rows of the lost objects, in offset order.
     pub(super) fn rows(&self) -> impl DoubleEndedIterator<Item = &Row> {
         self.rows.values().map(|(row, _)| row)
     }
 
-    /// Forgets the rows that retention or a trim has deleted.
+    /// Forgets the lost objects that `manifest` no longer lists, because retention or a trim has deleted them.
     pub(super) fn keep_those_of(&mut self, manifest: &Manifest) {
         self.rows.retain(|_, (row, _)| has_row(manifest, row));
     }
@@ -164,7 +164,7 @@ impl Losses {
         !self.rows.is_empty() && self.next_check <= job.clock().now
     }
 
-    /// Returns the text for operators, if there are any.
+    /// Describes the lost objects for operators, or returns `None` if there are none.
     pub(super) fn describe(&self, leader: &LeadingReplica) -> Option<String> {
         let first = self.rows().next()?;
         let last = self.rows().next_back()?;

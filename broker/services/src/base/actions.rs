@@ -56,8 +56,8 @@ impl Actions {
         replica.submit_and_hold(request, clock, self)
     }
 
-    /// Runs the actions of a task that has read an input. Under load, it batches some of them with those of the next
-    /// inputs.
+    /// Runs the actions that follow from one input, such as a request. Under load, writes and notifications are batched
+    /// with those of the next inputs.
     pub fn run_gathered(&mut self, notifiers: &Arc<Notifiers>) {
         self.write_held();
         gathering::offer(&mut self.shared, notifiers);

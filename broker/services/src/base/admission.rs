@@ -58,7 +58,7 @@ impl Admission {
         admission
     }
 
-    /// Whether a producer may append `bytes` now. If it does, it has to call [`Share::spend`].
+    /// Whether a producer may append `bytes` now. A producer that then appends has to call [`Share::spend`].
     pub fn allows(&self, share: &mut Share, bytes: usize) -> bool {
         // The request only learns the new leader, and should not wait for this disk for that.
         if self.node.has_handed_over() {
@@ -106,8 +106,8 @@ impl Admission {
         self.has_changed.notify_waiters();
     }
 
-    /// Wakes waiting producers after background work that may have relieved the disk. With `flush.mode=os`, no flush
-    /// does that.
+    /// Wakes waiting producers after background work that may have relieved the disk. This is needed with
+    /// `flush.mode=os`, where no flush wakes them.
     pub fn wake(&self) {
         if self.waiting() == 0 {
             return;

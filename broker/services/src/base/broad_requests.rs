@@ -39,8 +39,8 @@ pub struct BroadRequests {
     /// hold the thread for broad requests.
     listing: Arc<Pool>,
     memory: Arc<Pool>,
-    /// Responses whose computation has not started. Equal requests share them, so no response is older than its
-    /// request.
+    /// The responses whose computation has not started yet. Equal requests share only these, so that no response is
+    /// older than its request.
     shared_responses: Mutex<BTreeMap<SharedRequest, Weak<OnceLock<Bytes>>>>,
 }
 

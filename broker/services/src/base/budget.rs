@@ -36,7 +36,7 @@ pub struct Budget {
     pub wide_reads: Arc<Pool>,
     /// Limits how many HTTP requests read a large body at a time while memory is short.
     pub http_bodies: Arc<Pool>,
-    /// `connections.max.idle.ms`
+    /// The idle timeout of client connections (`connections.max.idle.ms`).
     pub max_idle: Duration,
     descriptors: Descriptors,
     /// The node, whose segments get the file descriptors that clients do not use.
@@ -61,14 +61,15 @@ pub enum PortKind {
 /// What the settings allow a new connection.
 #[derive(Clone, Copy)]
 pub struct ConnectionLimits {
-    /// `max.connections`
+    /// The limit for all client connections together (`max.connections`).
     pub(crate) total: usize,
-    /// `max.connections.per.ip`, or its override for the connection's address.
+    /// The limit for connections from this address: `max.connections.per.ip`, or its override for the address.
     pub(crate) of_address: usize,
 }
 
 impl ConnectionLimits {
-    /// Whether the settings admit an address at all. A limit of 0 with overrides is a list of allowed hosts.
+    /// Whether the settings allow any connection from the address. A per-address limit of 0 with overrides acts as an
+    /// allowlist of hosts.
     pub fn allows_address(self) -> bool {
         self.of_address > 0
     }
@@ -266,7 +267,8 @@ impl Budget {
         self.node_hosts.lock().values().any(|host| *host == address)
     }
 
-    /// Returns the number of connections and their limit, for the limit that is nearest.
+    /// Returns the connection limit that is closest to being reached, with the number of connections that count against
+    /// it.
     pub fn connection_use(&self, max_connections: usize) -> (usize, CountLimit) {
         const OPEN_FILES: &str = "the limit of open files (ulimit -n)";
         let usage = self.usage.lock();
@@ -335,7 +337,7 @@ impl Socket {
         self.set_closable_from(Some(Instant::now() + time));
     }
 
-    /// Keeps this connection open. It needs a [`Claim`] for that.
+    /// Protects this connection from being closed for a new one. The caller has to hold a [`Claim`] for it.
     pub fn keep(&self) {
         self.set_closable_from(None);
     }

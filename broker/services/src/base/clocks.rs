@@ -14,7 +14,7 @@ use rustls::time_provider::TimeProvider;
 /// ones expire.
 const DISPUTED_ENDS: usize = 10_000;
 
-/// Reads the clocks.
+/// Reads the monotonic clock and the wall clock. The wall clock is corrected to follow the majority of the nodes.
 #[derive(Clone, Debug)]
 pub struct Clocks {
     started: Instant,
@@ -77,8 +77,8 @@ impl Clocks {
         Duration::from_millis(left_ms)
     }
 
-    /// Returns the time since 1970 for checking certificates. A disputed clock must not lock out the nodes that could
-    /// outvote it.
+    /// Returns the best estimate of the time since 1970, for checking certificates. A node with a wrong clock must not
+    /// reject the certificates of the nodes that could correct it.
     pub(crate) fn since_1970(&self) -> Duration {
         Duration::from_millis(self.read().best_guess().0.max(0).unsigned_abs())
     }

@@ -171,7 +171,8 @@ impl Metrics {
         *self.flush_began.lock() = began;
     }
 
-    /// For how long the running flush has waited, if it is stuck. The histogram has only flushes that have ended.
+    /// Returns how long the running flush has taken so far, if it counts as stuck. The latency histogram cannot show
+    /// that, because it has only finished flushes.
     pub fn stuck_flush(&self) -> Option<Duration> {
         self.flush_began.lock().map(|began| began.elapsed()).filter(|waited| *waited >= STUCK_FLUSH)
     }
@@ -183,7 +184,7 @@ impl Metrics {
         self.flush_seconds.add(took);
     }
 
-    /// The time of all flushes so far, with the one that runs.
+    /// Returns the total time spent in flushes, including the running one.
     pub fn flush_time(&self) -> Duration {
         let running = self.flush_began.lock().map(|began| began.elapsed()).unwrap_or_default();
         running + Duration::from_micros(self.flush_seconds.sum_us.load(Ordering::Relaxed))
@@ -215,7 +216,7 @@ impl Metrics {
         }
     }
 
-    /// Writes all counters but those of topics.
+    /// Writes all counters to a metrics page, except the per-topic ones.
     pub fn write(&self, page: &mut Page) {
         self.write_totals(page);
         self.write_clients(page);

@@ -5,9 +5,10 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 
 use super::platform;
 
-/// The least file descriptors that are reserved. The reserve is an eighth of the process's limit.
+/// The lower limit for the file descriptors that are held in reserve. The reserve is otherwise an eighth of the
+/// process's limit.
 const MIN_RESERVED: usize = 64;
-/// The most file descriptors that are reserved.
+/// The upper limit for the file descriptors that are held in reserve.
 const MAX_RESERVED: usize = 1024;
 /// Lower bound for the number of segment files that may stay open.
 const MIN_SEGMENT_FILES: usize = 64;

@@ -18,7 +18,7 @@ pub struct FetchWakeups {
 }
 
 impl FetchWakeups {
-    /// Wakes a few fetches directly, and leaves many to [`Self::run`].
+    /// Wakes these waiting fetches at once if there are at most `BATCH`, and otherwise queues them for [`Self::run`].
     pub(crate) fn wake(&self, waiters: &mut Vec<Arc<FetchWaiter>>) {
         if waiters.len() <= BATCH {
             waiters.drain(..).for_each(|waiter| waiter.wake());

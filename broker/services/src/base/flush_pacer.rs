@@ -44,7 +44,7 @@ impl FlushNotifier {
         }
     }
 
-    /// Waits until a flush is urgent, or until one is wanted and `moment` has come.
+    /// Blocks until an urgent flush is requested, or until a non-urgent flush is requested and `moment` has come.
     pub fn wait(&self, moment: Instant) {
         let mut waiting = self.waiting.lock();
         while waiting.is_none() {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-/// Health warns when less than 1/N of all inodes are free.
+/// The divisor for the warning about inodes: `cluster health` warns when fewer than the total divided by this are free.
 const WARNING_PART: u64 = 10;
 /// Lower limit of the number of free inodes at which health warns.
 const LEAST_WARNING: u64 = 200;

@@ -14,7 +14,7 @@ pub(crate) const GATHER_TIME: Duration = Duration::from_millis(2);
 pub(crate) const BLOCKED_WRITERS: usize = 128;
 /// Minimum buffer space for a read from a socket.
 pub const READ_BYTES: usize = 64 * 1024;
-/// Connections that get a larger buffer for their reads at the same time.
+/// How many connections may have a large read buffer at the same time.
 pub(crate) const WIDE_READERS: usize = 32;
 /// A connection whose requests are smaller than this keeps no buffer.
 pub const SMALL_BYTES: usize = 4 * 1024;
@@ -66,7 +66,7 @@ pub const CONTROLLER_CHECK: Duration = Duration::from_millis(20);
 pub const IMAGE_CHECK: Duration = Duration::from_millis(1);
 /// How long a change may wait for the controller, if the request has no timeout of its own.
 pub const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
-/// How long another node may take to say what is on its disk.
+/// The timeout for asking another node about its disk usage.
 pub const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// Number of client software names that metrics distinguish.
 pub(crate) const CLIENT_SOFTWARES: usize = 64;
@@ -89,5 +89,5 @@ pub(crate) const BROAD_RESPONSE_BYTES: usize = 256 << 10;
 pub(crate) const PUSH_REQUESTS: usize = 1000;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");
-/// Most connections for entries to a node, and most threads for a kind of background work.
+/// The upper limit for the replication connections to one node, and for the threads of one kind of background work.
 pub(crate) const MAX_PARALLELISM: usize = highwater_node::limits::APPEND_LANES;

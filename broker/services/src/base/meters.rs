@@ -6,7 +6,8 @@ use std::time::Duration;
 use highwater_core::controller::security::quotas::{Entity, QuotaKey};
 use parking_lot::Mutex;
 
-/// What a client may use at once after a pause, in seconds of its rate. Kafka averages over eleven windows of a second.
+/// The burst that a client may use at once after a pause, as a duration at its quota's rate. Kafka similarly averages
+/// over eleven windows of one second.
 pub const BURST: Duration = Duration::from_secs(10);
 /// Number of quota meters at which idle ones are removed for the first time.
 const METERS: usize = 1024;

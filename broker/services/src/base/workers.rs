@@ -44,7 +44,8 @@ impl Workers {
         Self { runtime, count, started: Instant::now(), writers: AtomicUsize::new(0), slow_until_ms: AtomicU64::new(0) }
     }
 
-    /// The value of [`highwater_node::Node::parallelism`]: one for two cores.
+    /// Returns the value for [`highwater_node::Node::parallelism`]: half the number of worker threads, at least 1 and
+    /// at most `MAX_PARALLELISM`.
     pub fn parallelism(&self) -> usize {
         (self.count / 2).clamp(1, MAX_PARALLELISM)
     }

@@ -91,7 +91,8 @@ impl Buckets {
         self.state().choice.clone()
     }
 
-    /// Tries a test object in a bucket, which need not be the current one. Without a bucket, checks only the region.
+    /// Tests access to the bucket with these settings, which need not be the current one, using a small test object. If
+    /// the settings name no bucket, only the region is checked.
     pub async fn test(&self, choice: &Choice) -> Result<(), String> {
         if choice.url.is_empty() {
             return parse_region(&choice.region).map(drop);
@@ -117,7 +118,7 @@ impl Buckets {
         Ok(owner.is_some())
     }
 
-    /// Returns `remote.bucket` of the node's own configuration, over which a setting of the cluster wins.
+    /// Returns `remote.bucket` from the node's static configuration. A cluster-wide setting overrides it.
     pub fn own_url(&self) -> Option<String> {
         REMOTE_BUCKET.get(&**self.node.static_config())
     }

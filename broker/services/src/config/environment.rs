@@ -21,8 +21,8 @@ const SHORT: &[(&str, &str)] = &[
 ];
 const ADMIN_PASSWORD_FILE: &str = "HIGHWATER_ADMIN_PASSWORD_FILE";
 
-/// `CLUSTER_ID` is a variable of Kafka's images, although it does not begin with `KAFKA_`. `KAFKA_HOME` is no setting:
-/// our image sets it for commands in compose files.
+/// The variable with the cluster id in Kafka's images, which counts as theirs although it does not begin with `KAFKA_`.
+/// Conversely, `KAFKA_HOME` is not a setting: Highwater's image sets it for commands in compose files.
 const CLUSTER: &str = "CLUSTER_ID";
 const HOME: &str = "KAFKA_HOME";
 

@@ -158,13 +158,15 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     Ok(listeners)
 }
 
-/// Whether only this host can reach these listeners. No other port of the node is then opened to the network unasked.
+/// Whether all these listeners are bound to loopback. If so, no other port of the node is opened to the network unless
+/// the configuration asks for it.
 pub(super) fn are_on_loopback(listeners: &[KafkaListener]) -> bool {
     listeners.iter().all(|listener| split(&listener.bind).is_some_and(|(host, _)| is_this_host(&host)))
 }
 
-/// Returns the host on which `node.external` listens. A container advertises a loopback address too, but gets the
-/// connections to its published port from the network. So the other listeners decide.
+/// Returns the host on which `node.external` listens: loopback only if it advertises loopback and all other listeners
+/// are on loopback too. The advertised host alone is not enough, because a container may advertise loopback, but gets
+/// the connections to its published port from the network.
 fn external_bind_host<'a>(advertised: &'a str, others: &[KafkaListener]) -> &'a str {
     if !is_this_host(advertised) || !are_on_loopback(others) {
         return EVERY_ADDRESS;

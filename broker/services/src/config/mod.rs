@@ -426,8 +426,8 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     Ok(NodeAddresses { node_id, nodes, peer, future_peer: None, listeners })
 }
 
-/// Returns where a node without `node.peer` listens for its peers. If its clients must be on this host, that is only
-/// the address under which the node is listed.
+/// Returns the address on which a node without `node.peer` listens for its peers. If all client listeners are on
+/// loopback, it binds only the address under which the node is listed.
 fn peer_bind(
     given: &RawConfig,
     this: Option<&PeerAddress>,

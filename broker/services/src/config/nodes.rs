@@ -90,7 +90,7 @@ pub(super) fn is_name_of(listed: &str, host: &str) -> bool {
     listed.parse::<IpAddr>().is_err() && first_part.eq_ignore_ascii_case(host)
 }
 
-/// Whether this is a plain host name, or an address other than the one that stands for all.
+/// Whether this is a plain host name, or an IP address other than a wildcard such as `0.0.0.0`.
 fn is_plain_host(host: &str) -> bool {
     if let Ok(address) = host.parse::<IpAddr>() {
         return !address.is_unspecified();

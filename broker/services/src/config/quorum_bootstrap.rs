@@ -7,8 +7,9 @@ use super::{ConfigError, RawConfig, address, listeners};
 
 const KEY: &str = "controller.quorum.bootstrap.servers";
 
-/// Gives `node.id` to the only listed node, if that is this one. In Kafka, the list may also name a controller of the cluster to
-/// join: a node must not take that for a cluster of its own. Several nodes keep the ids of their positions.
+/// Assigns `node.id` to the only node in Kafka's list of controller addresses, if that entry is this node. In Kafka,
+/// the list may instead name a controller of a cluster to join, which a node must not mistake for a single-node cluster
+/// of its own. In a list of several nodes, ids come from the positions.
 pub(super) fn assign_id(
     given: &RawConfig,
     nodes: &mut [PeerAddress],

@@ -13,7 +13,8 @@ use super::of_listener::OfListener;
 use super::tokens::{TokenSettings, tokens};
 use super::{ConfigError, KafkaListener, RawConfig};
 
-/// How the names of Apache Kafka's own classes begin. Highwater does the same without them.
+/// The package prefixes of Apache Kafka's built-in Java classes. Settings may name these classes, because Highwater
+/// behaves like them.
 const KAFKAS_CLASSES: &[&str] = &["org.apache.kafka.", "kafka.security."];
 /// Settings that name a Java class for authentication or for building principals.
 const LOGIN_CLASSES: [&ConfigDef; 5] = [

@@ -49,7 +49,8 @@ fn read(source: Source, name: &str, value: &str) -> Result<RawConfig, ConfigErro
     }
 }
 
-/// `delete.topic.enable=False` was accepted, and topics were deleted all the same.
+/// Tests that another spelling of a value has the same effect, or is rejected with the setting's name. For example,
+/// `delete.topic.enable=False` must not be accepted and then ignored.
 #[test]
 fn another_spelling_has_the_same_effect_or_is_rejected_by_name() {
     let of_kafka = [Source::Toml, Source::Properties, Source::Variable, Source::KafkaVariable, Source::Flag];

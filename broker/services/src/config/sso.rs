@@ -135,7 +135,8 @@ fn tokens_of(listener: &KafkaListener) -> Option<&TokenSettings> {
     listener.login.as_ref()?.tokens.as_ref()
 }
 
-/// Finds the one provider that the settings are about. Two providers may mean different people by the same group.
+/// Returns the token settings of the one identity provider that the `sso.*` settings apply to. It has to be
+/// unambiguous, because two providers may use the same group name for different people.
 fn provider(key: &str, issuer: Option<&str>, listeners: &[KafkaListener]) -> Result<TokenSettings, String> {
     let mut trusted: Vec<_> = listeners.iter().filter_map(tokens_of).collect();
     trusted.retain(|tokens| tokens.issuer.is_some());

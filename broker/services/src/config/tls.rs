@@ -12,7 +12,7 @@ use super::name_rules::NameRules;
 use super::of_listener::OfListener;
 use super::{ConfigError, Password, RawConfig, keys, listeners};
 
-/// Our own key for a directory with certificates.
+/// The name of the setting `tls.dir`, a directory with certificates.
 const DIRECTORY: &str = keys::TLS_DIR.name();
 /// Kafka's TLS settings that also apply with `tls.dir`, to all its ports.
 pub(super) const OF_DIRECTORY: [&str; 3] =
@@ -78,7 +78,7 @@ impl fmt::Debug for PemSource {
     }
 }
 
-/// Returns how `tls.dir` is used, if it is set. Kafka's settings for key stores do not change that.
+/// Returns the TLS settings that `tls.dir` defines, if it is set. Kafka's key store settings do not affect them.
 pub(super) fn of_directory(given: &RawConfig) -> Result<Option<TlsSettings>, ConfigError> {
     let Some(dir) = given.own.get(DIRECTORY) else { return Ok(None) };
     let mut relevant = RawConfig::default();

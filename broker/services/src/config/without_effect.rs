@@ -136,7 +136,8 @@ impl Config {
         }
     }
 
-    /// Whether the settings ask for logins between nodes without TLS. Nodes know each other only by certificates.
+    /// Whether the settings ask for SASL logins between nodes without TLS. Highwater ignores that, because nodes
+    /// authenticate each other only by certificates.
     pub fn has_ignored_peer_login(&self) -> bool {
         let given = RawConfig { kafka: self.kafka_settings.clone(), ..RawConfig::default() };
         self.peer.is_some() && self.peer_tls.is_none() && listeners::has_login_for_peers(&given)

@@ -29,7 +29,7 @@ pub use self::layer::layer;
 use self::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
 pub use self::runtime::{NodeRuntime, current, inheriting};
 
-/// Takes the events of one node, and writes them on a thread of its own.
+/// Queues the events of one node, and writes them to its event file on a dedicated thread.
 #[derive(Default)]
 pub struct EventLog {
     queue: Mutex<EventQueue>,
@@ -46,7 +46,8 @@ struct EventQueue {
 }
 
 impl EventLog {
-    /// Takes an event. If there are too many like it, only counts it.
+    /// Queues an event for writing. An event above the rate limit for its kind, or that does not fit into the queue, is
+    /// only counted.
     pub fn record(&self, event: Event) {
         let mut queue = self.queue.lock();
         let fits_queue = queue.events.len() < QUEUED_EVENTS;

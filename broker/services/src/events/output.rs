@@ -109,7 +109,7 @@ impl LineOutput {
     }
 }
 
-/// The log writes each of its lines with one call.
+/// Queues the bytes of each `write` as one line, which relies on the log writing each line with a single call.
 impl Write for &'static LineOutput {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.print(line);

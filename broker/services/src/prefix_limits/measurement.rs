@@ -32,7 +32,7 @@ pub async fn watch(cluster: Cluster) {
     }
 }
 
-/// Asks all nodes, and returns the use of each limit.
+/// Asks all nodes for their disk usage, and returns the usage under each of these prefix limits.
 pub async fn measure(cluster: &Cluster, limits: &[DiskLimit]) -> Vec<MeasuredUse> {
     if limits.is_empty() {
         return Vec::new();

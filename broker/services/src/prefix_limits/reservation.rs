@@ -19,7 +19,7 @@ pub struct DiskClaim<'a> {
     limits: &'a [DiskLimit],
     /// The size of the records, summed over all replicas.
     bytes: u64,
-    /// Tombstones may exceed a limit a little, because they free space.
+    /// Whether all records are tombstones. These may exceed a limit a little, because they free space.
     pub has_only_tombstones: bool,
 }
 

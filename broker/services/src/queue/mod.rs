@@ -196,7 +196,8 @@ impl Queue {
         reply.map(drop)
     }
 
-    /// Settles locked records, all or none. That takes effect at the call, and the future completes once it is saved.
+    /// Acknowledges locked records, either all of them or none. The change takes effect at the call, and the future
+    /// completes once it is saved.
     pub fn settle(
         &self,
         holder: Holder,

@@ -94,7 +94,7 @@ impl ShareSessions {
         Ok(session)
     }
 
-    /// Ends a session. The member may have a newer one, which stays.
+    /// Closes a share session. If the member has opened a newer session since, that one stays open.
     pub fn close(&self, queues: &Arc<Queues>, session: &ShareSession) {
         let key = (session.group.clone(), session.member.clone());
         let mut all = self.0.lock();
@@ -123,8 +123,8 @@ impl ShareSession {
         self.state.lock().partitions.contains(partition)
     }
 
-    /// Adds and removes partitions, and returns all of them. Of those that do not exist, it keeps only a few, which this
-    /// node may not know yet.
+    /// Adds and removes partitions of the session, and returns all its partitions. Partitions that do not exist are
+    /// kept, since this node may just not know them yet, but only up to `SESSION_UNKNOWN_PARTITIONS`.
     pub fn update(
         &self,
         added: impl Iterator<Item = PartitionId>,

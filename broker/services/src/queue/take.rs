@@ -156,7 +156,8 @@ impl Queue {
         Ok(if ends_early { max_bytes } else { slice.length })
     }
 
-    /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
+    /// Reads the batches with these offsets, from the first one on, up to about `max_bytes`. The result is empty if the
+    /// log no longer has any of them.
     pub async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
         let partition = self.partition();
         let end = Offset(offsets.end().saturating_add(1));
@@ -184,7 +185,8 @@ impl Queue {
         &self.queues.services.reads
     }
 
-    /// Reads a slice of the log and verifies its checksums. Without a slice, there are no records below `end`.
+    /// Reads a slice of the log and verifies its checksums. `None` for `slice` means that there are no records below
+    /// `end`, and gives an empty result.
     async fn batches(&self, slice: Option<Records>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
         let aborted =
@@ -194,7 +196,7 @@ impl Queue {
         Ok(Batches { bytes, next, aborted })
     }
 
-    /// Finds the records in batches. Another thread does that if it has to decompress them.
+    /// Finds the wanted records in these batches. Costly work, such as decompression, runs on another thread.
     async fn find_records(
         &self,
         batches: Batches,

@@ -64,8 +64,9 @@ impl ReadAheads {
 }
 
 impl Reads {
-    /// Starts to read what follows a slice, unless enough of that is verified. `response_bytes` counts the slices of all partitions, so that
-    /// a consumer of many does not flood the page cache.
+    /// Starts to read ahead the log after a fetched slice, unless enough of that is already verified. `response_bytes`
+    /// is the size of the slices of all partitions in the response, so that a consumer of many partitions does not
+    /// flood the page cache.
     pub fn read_ahead(
         &self,
         caller_id: CallerId,

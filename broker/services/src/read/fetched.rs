@@ -364,7 +364,8 @@ pub fn empty_data(partition_index: i32, isolation: Isolation) -> PartitionData {
     }
 }
 
-/// Whether the consumer must learn of this at once: an error, a replica in its rack, or truncation.
+/// Whether a partition's fetch result has to be sent without waiting: it has an error, a preferred read replica, or a
+/// diverging epoch.
 pub fn is_urgent(data: &PartitionData) -> bool {
     data.error_code != 0 || data.preferred_read_replica >= 0 || data.diverging_epoch.end_offset >= 0
 }

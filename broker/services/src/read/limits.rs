@@ -12,7 +12,7 @@ pub(super) const READ_AHEAD_FETCHES: usize = 16;
 pub(super) const READ_AHEAD_BYTES: usize = 16 << 20;
 /// Maximum number of logs that are read ahead at the same time.
 pub(super) const READ_AHEADS: usize = 8;
-/// The partitions of fetches that wait may take this much even while memory is short.
+/// The memory that the partition state of waiting fetches may always use, even while memory is short.
 pub(super) const LEAST_WAITING_BYTES: usize = 16 << 20;
 /// A waiting fetch whose partitions take at most this much memory needs no permit: it counts as part of its connection.
 pub(super) const SMALL_FETCH_BYTES: usize = 16 << 10;

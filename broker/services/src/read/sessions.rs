@@ -21,14 +21,15 @@ const FINAL_EPOCH: i32 = -1;
 /// Epoch of a request that starts a session.
 const INITIAL_EPOCH: i32 = 0;
 
-/// Memory for the partitions of all sessions, enough for about 300,000, while memory is free. A request that needs more alone gets no
-/// session.
+/// The memory limit for the partitions of all fetch sessions while memory is free, enough for about 300,000 partitions.
+/// A request that alone needs more gets no session.
 const SESSION_BYTES: usize = 128 << 20;
 /// A session that was used more recently than this is never replaced. Otherwise, with too many consumers, they would
 /// keep ending each other's sessions.
 const IN_USE: Duration = Duration::from_secs(120);
 
-/// The client that a session belongs to. Others can guess the session's id, and would see its topics.
+/// The client that a fetch session belongs to. It is checked because other clients could guess the session's id, and
+/// would then see its topics.
 pub(crate) type Owner = Option<Arc<Session>>;
 
 struct FetchSession {

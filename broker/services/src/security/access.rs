@@ -54,12 +54,12 @@ impl Resource<'_> {
     }
 }
 
-/// Who sends a request, as the audit log names them.
+/// The sender of a request, as the audit log identifies it.
 #[derive(Clone, Copy)]
 pub struct Requester<'a> {
     pub session: &'a Session,
     pub client_id: &'a str,
-    /// The request, or the Kafka request that does the same.
+    /// The request's API key, or that of the Kafka request with the same effect.
     pub key: ApiKey,
 }
 

@@ -15,8 +15,9 @@ pub struct AllowedTopics(Mutex<Decisions>);
 
 #[derive(Debug, Default)]
 struct Decisions {
-    /// The ACLs and group members that the cached decisions are based on. While this pointer exists, each change gives
-    /// them another address. Their epoch would not do: a test restore raises it in a copy.
+    /// The ACLs and group members that the cached decisions are based on. It is compared by address: while this pointer
+    /// exists, each change allocates a new value. Comparing their epoch would not work, because a trial run of a
+    /// restore raises it in a copy.
     decided_by: Weak<Security>,
     operations: BTreeMap<String, Vec<Operation>>,
 }

@@ -9,7 +9,7 @@ use highwater_protocol::acl::{Acl, Operation, ResourceType};
 use super::Session;
 use crate::config::SecuritySettings;
 
-/// The rules of this node for all clients.
+/// Decides what clients may do, based on ACLs and this node's security settings.
 pub struct Authorizer {
     settings: SecuritySettings,
     /// How often ACLs would have denied something, if they were enforced.

@@ -17,7 +17,8 @@ pub fn credential(mechanism: ScramMechanism, password: &str) -> Credential {
     credential_of_salted(mechanism, &salted, salt, iterations)
 }
 
-/// Derives a credential from a salted password, with which anybody could log in: it must not be stored.
+/// Derives a SCRAM credential from a salted password. The salted password itself must not be stored, because anybody
+/// could log in with it.
 pub fn credential_of_salted(
     mechanism: ScramMechanism,
     salted_password: &[u8],

@@ -21,7 +21,8 @@ use crate::base::budget::counted_as;
 use crate::base::platform;
 use crate::base::sharing::{CallerId, Hold, Pool, Pools};
 
-/// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.
+/// The niceness of the threads that hash passwords. They run at low priority, so that password guessing does not slow
+/// down authenticated clients.
 const NICENESS: i32 = 10;
 
 /// Verifies PLAIN passwords. It caches correct ones as an HMAC of user, password and credential, so that an entry is
@@ -45,7 +46,8 @@ impl PasswordChecker {
         }
     }
 
-    /// Returns the credential that a password fits. It takes the same time whether the password is wrong or there is no such user.
+    /// Returns the user's SCRAM credential that a password matches, if any. A failure takes the same time whether the
+    /// password is wrong or the user does not exist.
     pub async fn fits(
         &self,
         image: &Image,

@@ -18,7 +18,7 @@ use crate::config::SaslMechanism;
 /// The principal of clients that did not have to say who they are.
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
-/// Who a connection belongs to.
+/// The authenticated identity of a client connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Session {
     /// The client's principal, such as `User:orders`.

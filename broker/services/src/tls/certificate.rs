@@ -42,7 +42,8 @@ struct TlsCredentials {
     authorities: Vec<CertificateDer<'static>>,
 }
 
-/// The files as they were read last. Bad ones are reported at the second reading, because they may be half written at the first.
+/// The certificate files as they were last read. Unusable files are reported only at the second reading, because they
+/// may be half written at the first.
 struct LastReading {
     files: Result<CertificateFiles, String>,
     is_settled: bool,
@@ -126,7 +127,8 @@ impl Certificates {
         page.sample(name, "", failures);
     }
 
-    /// Looks for new files until the node stops. They are compared by content: Kubernetes swaps a link.
+    /// Reloads changed certificate files regularly, until the node stops. Files are compared by content, because
+    /// Kubernetes updates them by swapping a symlink.
     pub async fn reload_when_changed(self) {
         let mut checks = tokio::time::interval(CERTIFICATE_CHECK);
         loop {
@@ -203,8 +205,8 @@ impl Certificate {
         }
     }
 
-    /// Whether a verified certificate is one of a node, which makes its holder an administrator: the port for nodes would let the holder
-    /// do more.
+    /// Whether a verified certificate belongs to a node of the cluster. Its holder is then an administrator, because it
+    /// could do even more through the peer port.
     pub fn is_of_node(&self, presented: &CertificateDer<'_>) -> bool {
         if !self.nodes_named_by(presented).is_empty() {
             return true;
@@ -399,7 +401,7 @@ fn verifier(
     Ok(CertificateVerifier::new(trust, settings.client_auth == ClientAuth::Required))
 }
 
-/// The cryptography of TLS.
+/// Returns the rustls crypto provider, which is `ring`.
 #[allow(deprecated, reason = "`ring` has no post-quantum key exchange; the alternative, aws-lc, is a large C build")]
 pub fn crypto_provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()

@@ -21,15 +21,17 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
 use self::renewal::Renewal;
 
-/// An expired certificate stops a cluster, and a short life gains little for a key that never leaves its node.
+/// The validity period of generated certificates. It is long because an expired certificate stops a cluster, and a
+/// short period gains little for a key that never leaves its node.
 const LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
-/// Clocks of other hosts may be behind.
+/// How far a certificate's start of validity is backdated, because the clocks of other hosts may be behind.
 const CLOCK_SKEW: Duration = Duration::from_secs(24 * 60 * 60);
 const CA_NAME: &str = "Highwater CA";
-/// Every node is reached by these from its own host.
+/// The names by which every node can be reached from its own host.
 const LOCAL: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 const PUBLIC: u32 = 0o644;
-/// A container may run as another user of the same group.
+/// The file mode of private keys. The group may read them, because a container may run as another user of the same
+/// group.
 const SECRET: u32 = 0o640;
 
 /// Arguments of `highwater certificates`.
@@ -55,7 +57,7 @@ fn trimmed(text: &str) -> Result<String, std::convert::Infallible> {
     Ok(text.trim().to_owned())
 }
 
-/// Why there are no certificates.
+/// Why creating or renewing certificates failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificatesError {
     /// A name cannot be used.
@@ -64,9 +66,9 @@ pub enum CertificatesError {
     /// A file cannot be read or written.
     #[error("{}: {source}", path.display())]
     File {
-        /// Which.
+        /// The path of the file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
     /// The directory has a CA that cannot sign.
@@ -77,20 +79,21 @@ pub enum CertificatesError {
     Create(#[from] rcgen::Error),
 }
 
-/// Whom a certificate is for.
+/// Whether a certificate is for a node or for a client.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
     Node,
     Client,
 }
 
-/// What is signed with, and the CAs that are trusted: two while a new one replaces another.
+/// The CA that signs certificates, and the CA certificates that are trusted. Two are trusted while a new CA replaces
+/// the old one.
 struct Authority {
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
 }
 
-/// Creates what is missing, and prints what it did.
+/// Runs `highwater certificates`: creates the missing certificates, and prints what it did.
 pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
     check_names(arguments)?;
     if !arguments.host.is_empty() && arguments.nodes.is_empty() && !arguments.renewal.renew {
@@ -195,7 +198,8 @@ impl Authority {
         Ok(authority)
     }
 
-    /// Keeps only the CA that signs, and no longer the one before it.
+    /// Returns this authority with only the certificate of the signing CA, so that the previous CA is no longer
+    /// trusted.
     fn alone(self) -> Result<Self, CertificatesError> {
         let mut issuer = self.issuer;
         for certificate in certificates_in(&self.certificate)? {
@@ -269,7 +273,8 @@ fn certificates_in(text: &str) -> Result<Vec<CertificateDer<'static>>, Certifica
     found.map_err(|error| CertificatesError::Ca(format!("a certificate is damaged: {error}")))
 }
 
-/// The name comes from the key: it is the same when the CA signs again, and no two CAs have the same.
+/// Returns the parameters of a CA certificate. The CA's name is derived from its key, so it is the same whenever that
+/// CA signs again, and differs between CAs.
 fn ca_params(pair: &KeyPair) -> Result<CertificateParams, rcgen::Error> {
     let id: String =
         CertificateParams::default().key_identifier(pair).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
@@ -300,7 +305,7 @@ fn params(name: &str, hosts: Vec<String>) -> Result<CertificateParams, rcgen::Er
     Ok(params)
 }
 
-/// ECDSA P-256: every client supports it, and it costs the node the least.
+/// Generates an ECDSA P-256 key pair. Every client supports this algorithm, and it is the cheapest for the node.
 fn generate_key() -> Result<KeyPair, rcgen::Error> {
     KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }

@@ -8,7 +8,7 @@ use webpki::{EndEntityCert, Error, InvalidNameContext};
 
 use super::{Authority, CertificatesError, PUBLIC, Purpose, SECRET, certificates_in, create_ca, read, write};
 
-/// The key of a CA that signs nothing yet.
+/// The name of the file with the key of a new CA that does not sign certificates yet.
 const NEXT_KEY: &str = "next-ca.key";
 
 /// What to do with existing certificates.
@@ -27,7 +27,7 @@ pub(super) struct Renewal {
 }
 
 impl Renewal {
-    /// Does what is asked for, and prints the next step.
+    /// Runs the requested renewal step, and prints the next step.
     pub(super) fn run(self, dir: &Path, hosts: &[String]) -> Result<(), CertificatesError> {
         if (self.new_ca || self.renew || self.drop_old_ca) && !dir.join("ca.crt").exists() {
             return Err(CertificatesError::Ca(format!("{} has no CA: there is nothing to renew", dir.display())));
@@ -109,7 +109,7 @@ fn drop_old_ca(dir: &Path) -> Result<(), CertificatesError> {
     Ok(())
 }
 
-/// Replaces the CAs in the directory itself and in that of each node and client.
+/// Replaces `ca.crt` with `authorities` in `dir`, and in the subdirectory of each node and client.
 fn trust_everywhere(dir: &Path, authorities: &str) -> Result<(), CertificatesError> {
     write(&dir.join("ca.crt"), authorities, PUBLIC)?;
     directories(dir)?.iter().try_for_each(|directory| write(&directory.join("ca.crt"), authorities, PUBLIC))
@@ -136,7 +136,8 @@ fn leaf(directory: &Path) -> Result<CertificateDer<'static>, CertificatesError> 
     found.into_iter().next().ok_or_else(|| CertificatesError::Ca(format!("{} has no certificate", path.display())))
 }
 
-/// Returns the host names and addresses in a certificate. Only the error of a failed comparison has the addresses.
+/// Returns the host names and IP addresses in a certificate. It reads them from the error of a name check that is meant
+/// to fail, because only that error exposes the addresses.
 fn names(certificate: &CertificateDer<'_>) -> Vec<String> {
     let other = ServerName::try_from("name.invalid").expect("a host name");
     let Ok(certificate) = EndEntityCert::try_from(certificate) else { return Vec::new() };

@@ -54,7 +54,7 @@ fn location(path: &Path, position: u64) -> String {
     format!("{}:{position}", path.display())
 }
 
-/// The directory with the journal's files.
+/// Returns the directory that contains the journal files of a data directory.
 pub(super) fn dir_of(disk: &Arc<dyn Disk>, root: &Path) -> PathBuf {
     match JournalLocation::find(disk.as_ref(), root, None) {
         Ok(location) if location.other_dir().is_some() => location.dir(),
@@ -106,7 +106,7 @@ pub(super) fn print_file(file: &JournalFile, depth: usize, with_records: bool, o
     }
 }
 
-/// Adds the problems of a journal that belongs to this many logs.
+/// Adds the problems of a journal to `findings`. `logs` is the number of logs that share the journal.
 pub(super) fn findings(journal: &JournalReport, dir: &Path, logs: usize, findings: &mut Vec<FileFinding>) {
     for gap in &journal.replay.gaps {
         let reason = match gap.count {

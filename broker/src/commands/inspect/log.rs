@@ -30,7 +30,7 @@ pub(super) struct LogDir<'a> {
     pub(super) is_used: bool,
 }
 
-/// What the journal and recovery say about a log, to judge its files.
+/// The journal's and recovery's view of a log, which is needed to classify problems in the log's files.
 struct LogContext<'a> {
     replayed: Option<&'a ReplayedLog>,
     recovered: Option<&'a RecoveredLog>,
@@ -245,7 +245,8 @@ impl LogContext<'_> {
         }
     }
 
-    /// Judges a damaged or missing entry: damage, an unfinished write, or harmless.
+    /// Classifies a corrupt or missing entry as damage, as an unfinished write, or as harmless because the journal can
+    /// restore it.
     fn finding(&self, path: &Path, position: u64, index: Index, reason: String) -> FileFinding {
         let base = inspect::base_offset(path).unwrap_or(Offset(0));
         let is_synced = self.checkpoint().is_some_and(|end| (base, position) < (end.base_offset, end.position.0));

@@ -119,7 +119,7 @@ pub fn run(arguments: &InspectArguments) -> ExitCode {
     }
 }
 
-/// Prints everything, and returns the first damage.
+/// Inspects the path in the arguments, and prints the results. Returns the first damage that was found, if any.
 fn inspect_path(arguments: &InspectArguments) -> Result<Option<FileFinding>, InspectError> {
     let disk: Arc<dyn Disk> = Arc::new(ScratchDisk::over(Arc::new(OsDisk)));
     let mut out = LineWriter::new(arguments.json, arguments.verify);
@@ -488,7 +488,8 @@ impl Selection {
         self.from.is_some() || self.to.is_some()
     }
 
-    /// Whether a segment may contain selected offsets. `behind` is the base offset of the next one.
+    /// Whether a segment may contain selected offsets. `base` is its base offset, and `behind` is the base offset of
+    /// the next segment.
     pub(crate) fn has(&self, base: Option<Offset>, behind: Option<Offset>) -> bool {
         let first = base.unwrap_or(Offset(0)).0;
         let end = behind.map_or(i64::MAX, |behind| behind.0);

@@ -7,15 +7,15 @@ use std::path::Path;
 /// Whether a process uses a data directory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum DirectoryUsage {
-    /// No process on this host.
+    /// No process on this host uses the directory.
     Free,
-    /// The process with this id.
+    /// The process with this id uses the directory.
     By(u32),
-    /// Unknown, because the kernel's list cannot be read.
+    /// The usage is unknown, because `/proc/locks` cannot be read.
     Unknown,
 }
 
-/// Looks up the directory's lock in the kernel's list.
+/// Finds out which process holds the lock of a data directory, by reading `/proc/locks`.
 pub(super) fn usage(dir: &Path) -> DirectoryUsage {
     let Ok(lock) = rustix::fs::stat(dir.join("lock")) else { return DirectoryUsage::Free };
     let Ok(locks) = fs::read_to_string("/proc/locks") else { return DirectoryUsage::Unknown };
@@ -28,7 +28,8 @@ pub(super) fn usage(dir: &Path) -> DirectoryUsage {
     }
 }
 
-/// `1: FLOCK  ADVISORY  WRITE 4242 fe:00:131077 0 EOF`
+/// Returns the process id in a line of `/proc/locks`, if the line is an `flock` on the file with the device and inode
+/// `name`. A line looks like `1: FLOCK ADVISORY WRITE 4242 fe:00:131077 0 EOF`.
 fn holder(line: &str, name: &str) -> Option<u32> {
     let mut words = line.split_whitespace().skip(1);
     let kind = words.next()?;

@@ -21,27 +21,27 @@ use super::Port;
 use super::limits::LINGER_TIME;
 use super::memory::MemoryShare;
 
-/// The activity of one connection.
+/// Tracks what an HTTP connection is doing, in order to enforce its timeouts.
 pub(super) struct Activity {
     pub(super) socket: Socket,
     max_idle: Duration,
     progress: Mutex<ConnectionProgress>,
-    /// A time limit may have moved closer.
+    /// Wakes the timeout check when a deadline may have become earlier.
     changed: Notify,
 }
 
 struct ConnectionProgress {
-    /// Requests whose answers are not written yet.
+    /// The number of requests whose responses are not completely written yet.
     exchanges: usize,
-    /// When the head of the next request has to be complete, if there is no exchange.
+    /// When the head of the next request has to be complete. It applies only while no request is in progress.
     deadline: Instant,
     /// Whether no byte of the next request has arrived.
     is_idle: bool,
-    /// Since when the caller has taken no byte of its answer.
+    /// Since when writes to the caller have been blocked, because it does not read its response.
     stalled: Option<Instant>,
     /// Whether the last answer is a stream, whose reader may pause.
     is_stream: bool,
-    /// Whose memory the last answer holds, and since when.
+    /// The caller that is charged for the memory of the last response, and since when.
     holder: Option<(CallerId, Instant)>,
 }
 
@@ -59,7 +59,7 @@ impl Activity {
         Arc::new(Self { socket, max_idle, progress: Mutex::new(progress), changed: Notify::new() })
     }
 
-    /// Completes when the connection has exceeded a time limit, and says which.
+    /// Completes when the connection has exceeded a timeout, and returns the reason.
     pub(super) async fn overdue(&self, port: &Port) -> &'static str {
         loop {
             match self.next_check(port) {
@@ -129,8 +129,8 @@ impl Activity {
     }
 }
 
-/// One request, from its head to the last byte of its answer. Each request has it as an extension. Dropping it returns what the
-/// request has of the node's budget, and starts the idle time.
+/// One HTTP request, from its head to the last byte of its response. Each request has it as an extension. Dropping it
+/// releases the request's connection slot and memory, and starts the idle timeout.
 pub(super) struct HttpExchange {
     activity: Arc<Activity>,
     claim: Mutex<Option<Claim>>,
@@ -145,7 +145,8 @@ impl HttpExchange {
         Arc::new(Self { activity: Arc::clone(activity), claim: Mutex::new(None), memory: Mutex::new(None) })
     }
 
-    /// Keeps new connections from taking the place of this one.
+    /// Keeps new connections from displacing this connection, and holds its slot in the connection limit (`claim`)
+    /// until the request ends.
     pub(super) fn keep_open(&self, claim: Claim) {
         self.activity.socket.keep();
         *self.claim.lock() = Some(claim);
@@ -156,13 +157,13 @@ impl HttpExchange {
         self.activity.socket.yield_after(time);
     }
 
-    /// Keeps the memory of the answer.
+    /// Holds the memory of the response, charged to the given caller, until the response is written.
     pub(super) fn hold(&self, memory: MemoryShare, caller_id: CallerId) {
         self.activity.progress.lock().holder = Some((caller_id, Instant::now()));
         *self.memory.lock() = Some(memory);
     }
 
-    /// Notes that the answer begins.
+    /// Records that the response begins, and whether it is a stream.
     pub(super) fn answer(&self, is_stream: bool) {
         self.activity.progress.lock().is_stream = is_stream;
     }
@@ -182,7 +183,7 @@ impl Drop for HttpExchange {
     }
 }
 
-/// A stream that reports its progress.
+/// A connection's byte stream that reports its reads and writes to an `Activity`, for the timeouts.
 pub(super) struct WatchedStream {
     stream: Box<dyn Duplex>,
     activity: Arc<Activity>,

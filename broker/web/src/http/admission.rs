@@ -25,7 +25,7 @@ use super::limits::PROBE_GRACE;
 use super::memory::RequestMemory;
 use super::{Port, body};
 
-/// Runs a request if the node has a connection left for it.
+/// Middleware that runs a request if the node's connection limits allow it, and rejects it otherwise.
 pub(super) async fn admit_caller(
     State(port): State<Port>,
     Extension(exchange): Extension<Arc<HttpExchange>>,
@@ -83,7 +83,8 @@ fn is_from_command(request: &Request) -> bool {
     request.headers().get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"highwater/"))
 }
 
-/// Runs a health check or a request for metrics. These need no claim and have memory of their own, so callers cannot keep them out.
+/// Middleware that runs a health check or a request for metrics. These bypass the connection limits and have their own
+/// memory budget, so other callers cannot starve them.
 pub(super) async fn admit_probe(
     State(port): State<Port>,
     Extension(exchange): Extension<Arc<HttpExchange>>,
@@ -97,7 +98,7 @@ pub(super) async fn admit_probe(
     count_answer(response, Some(head), next, &exchange, &memory).await
 }
 
-/// Makes only a few pages of metrics at a time.
+/// Middleware that limits how many `/metrics` pages are built concurrently.
 pub(super) async fn share_fairly(
     State(port): State<Port>,
     Extension(remote): Extension<Remote>,
@@ -108,13 +109,14 @@ pub(super) async fn share_fairly(
     next.run(request).await
 }
 
-/// Returns 0 for a stream, which counts its pieces itself.
+/// Returns the size of a response's body, or 0 for a stream, which accounts for its memory itself.
 fn response_bytes(response: &Response) -> usize {
     usize::try_from(response.body().size_hint().lower()).unwrap_or(usize::MAX)
 }
 
-/// Counts an answer until it is written. No answer waits for memory, because it would use some meanwhile. If there is none, that of a
-/// repeatable request is dropped, and built again once its size is reserved. The answer to a change is always sent.
+/// Charges a response to the memory budget until it is written. A finished response never waits for memory, because it
+/// would occupy some meanwhile. If the budget is exhausted, the response to a `repeatable` request is dropped, and
+/// built again once its size is reserved. The response to a change is always sent.
 async fn count_answer(
     mut response: Response,
     repeatable: Option<Parts>,
@@ -152,7 +154,7 @@ fn reject(port: &Port, limit: &ConnectionLimit) -> Response {
     closing(HttpError::busy(format!("too many connections: {reason}")).into_response())
 }
 
-/// Tells the caller not to use the connection again.
+/// Adds `Connection: close` to a response.
 pub(super) fn closing(mut response: Response) -> Response {
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     response

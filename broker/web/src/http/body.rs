@@ -25,11 +25,12 @@ use super::error::HttpError;
 use super::limits::HTTP_BODY_BYTES;
 use super::memory::{MemoryShare, RequestMemory};
 
-/// What a route has read of a body. The memory for it is free again when this and the body are dropped.
+/// Tracks the reading of a request body. The body's memory is released when both this and the body are dropped.
 pub(super) struct BodyIntake {
-    /// Is set with the first bytes, when the user is known.
+    /// The memory reserved for the body. It is set when the first bytes arrive, by which time the user is known.
     memory: Mutex<Option<MemoryShare>>,
-    /// Its place among the bodies that the node reads at a time while memory is short, unless it is small.
+    /// The body's permit among the limited number of bodies that the node reads concurrently while memory is short. A
+    /// small body needs none.
     place: OnceLock<Permit>,
     is_complete: AtomicBool,
 }
@@ -41,7 +42,8 @@ impl BodyIntake {
     }
 }
 
-/// Replaces the body of a request by one that keeps the limits. Its errors are [`HttpError`]s.
+/// Wraps the body of a request in one that decompresses it and enforces the limits on size, time and memory. Its errors
+/// are [`HttpError`]s.
 pub(super) fn limit(request: Request, port: &Port, memory: &Arc<RequestMemory>) -> (Request, Arc<BodyIntake>) {
     let is_empty = request.body().is_end_stream();
     let is_complete = AtomicBool::new(is_empty);
@@ -93,7 +95,8 @@ pub(super) fn encoding(headers: &HeaderMap) -> Result<Compression, HttpError> {
     }
 }
 
-/// Returns the codings in all lines of a header as one list in lower case, without the one that changes nothing.
+/// Returns the codings in all lines of a header as one lowercase list. It leaves out `plain`, the coding that needs no
+/// decoding.
 fn codings(headers: &HeaderMap, name: HeaderName, plain: &str) -> String {
     let mut codings = Vec::new();
     for line in headers.get_all(name) {
@@ -119,7 +122,7 @@ pub(super) fn inflate(codec: Compression, packed: &Bytes, limit: usize) -> Resul
     })
 }
 
-/// A body that is arriving.
+/// The state of a request body that is still being received.
 struct Arrival {
     body: Body,
     encoding: Result<Compression, HttpError>,
@@ -127,7 +130,8 @@ struct Arrival {
     memory: Arc<RequestMemory>,
     intake: Arc<BodyIntake>,
     bytes: usize,
-    /// How long the node has waited for them. The caller cannot send while the route is busy.
+    /// How long the node has waited for the body's bytes. Time in which the route was busy does not count, because the
+    /// caller cannot send then.
     waited: Duration,
     /// When the caller last made enough progress.
     progress: Mark,
@@ -135,7 +139,7 @@ struct Arrival {
     large_progress: Mark,
 }
 
-/// A moment in the arrival of a body.
+/// A snapshot of a body's progress: the time waited and the bytes received so far.
 #[derive(Default)]
 struct Mark {
     waited: Duration,
@@ -143,7 +147,8 @@ struct Mark {
 }
 
 impl Arrival {
-    /// Returns the next piece, or nothing at the end. A compressed body is one piece.
+    /// Returns the next piece of the body, or `None` at its end. A compressed body is returned as one decompressed
+    /// piece.
     async fn next(&mut self) -> Result<Option<Bytes>, HttpError> {
         let codec = self.encoding.clone()?;
         if self.intake.is_complete() {
@@ -179,7 +184,7 @@ impl Arrival {
         Ok(inflated)
     }
 
-    /// Returns the next bytes as the caller has sent them.
+    /// Returns the next bytes of the body as the caller has sent them, without decompressing them.
     async fn receive(&mut self) -> Result<Option<Bytes>, HttpError> {
         self.check_size(self.announced_rest())?;
         // Before the read, which lets the buffer of the connection grow.

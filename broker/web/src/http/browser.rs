@@ -16,7 +16,7 @@ use super::Port;
 use super::error::HttpError;
 use super::extract::{content_type, header};
 
-/// Content types that a page may send to another site without asking it first.
+/// The content types that a page may send to another site without a CORS preflight request.
 const SIMPLE_TYPES: [&str; 4] = ["", "text/plain", "application/x-www-form-urlencoded", "multipart/form-data"];
 
 /// Rejects a request that a page of another site has sent, or may have sent.
@@ -52,8 +52,8 @@ fn has_body(headers: &HeaderMap) -> bool {
     headers.contains_key(TRANSFER_ENCODING) || headers.get(CONTENT_LENGTH).is_some_and(|length| length != "0")
 }
 
-/// Answers the preflight requests of CORS, and adds the headers for browsers to all other responses. No other origin may
-/// read what it requests with the cookie.
+/// Answers CORS preflight requests, and adds the headers for browsers to all other responses. No other origin may read
+/// the response to a request that has the session cookie.
 pub(super) async fn add_headers(State(port): State<Port>, request: Request, next: Next) -> Response {
     let origin = match request.headers().get(ORIGIN) {
         Some(origin) if origin.to_str().is_ok_and(|text| port.access.allows_origin(text)) => Some(origin.clone()),
@@ -83,7 +83,7 @@ pub(super) fn is_browser(headers: &HeaderMap) -> bool {
     header(headers, &USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
-/// Says how to log in, if a response asks for that.
+/// Adds a `WWW-Authenticate` header to a response with status 401.
 pub(super) fn add_challenge(response: &mut Response, is_browser: bool) {
     if response.status() == StatusCode::UNAUTHORIZED {
         // For `Basic`, a browser would open a dialog of its own, and then send the password for other sites, too.

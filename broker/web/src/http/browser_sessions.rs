@@ -40,29 +40,29 @@ pub(super) struct BrowserSession {
     pub(super) login: HttpLogin,
 }
 
-/// What lets a session outlive its login.
+/// The identity provider's refresh token, with which a session is renewed after its login expires.
 pub(super) struct RefreshToken {
     pub(super) token: String,
     /// How long the session lasts at most.
     pub(super) lifetime: Duration,
 }
 
-/// Why a step of a renewal is not stored.
+/// Why an update of a session's renewal state was not stored.
 pub(super) enum NotUpdated {
-    /// The session has ended, or another step has come first.
+    /// The session has ended, or a concurrent update was stored first.
     Outdated,
     NoController,
 }
 
-/// The way to all sessions.
+/// Starts, looks up, renews and ends the sessions of browsers.
 pub(super) struct BrowserSessions {
-    /// Keeps logins from flooding the controller.
+    /// Limits the concurrent session writes, so that logins do not flood the controller.
     writes: Semaphore,
     logouts: Notify,
 }
 
 impl BrowserSession {
-    /// Returns what a page has to send with each change. Pages of other origins cannot read it.
+    /// Returns the CSRF token that a page has to send with each change. Pages of other origins cannot read it.
     pub(super) fn csrf(&self) -> String {
         URL_SAFE_NO_PAD.encode(self.secret.derive(b"csrf"))
     }
@@ -147,7 +147,8 @@ impl BrowserSessions {
         self.end_by_id(server, &secret.id()).await
     }
 
-    /// Like [`Self::end`], for a session of another browser.
+    /// Ends a session by its id, on every node that knows it. Unlike [`Self::end`], it works for the session of another
+    /// browser.
     pub(super) async fn end_by_id(&self, server: &Arc<Server>, id: &[u8]) -> Result<(), HttpError> {
         let is_shared = server.image().logins.get(id).is_some();
         if is_shared && self.store(server, requests::EndLogin(id.to_vec())).await.is_none() {
@@ -164,7 +165,8 @@ impl BrowserSessions {
         Ok(())
     }
 
-    /// Completes after a logout: at once on this node, and soon after one on another.
+    /// Completes when the session is logged out: at once for a logout on this node, and shortly after one on another
+    /// node.
     pub(super) async fn ended(&self, server: &Server, session: &BrowserSession) {
         let id = session.secret.id();
         loop {
@@ -208,7 +210,8 @@ impl BrowserSessions {
         }
     }
 
-    /// Stores a step of a renewal, wherever its session is kept.
+    /// Stores an update of a session's renewal state in the controller, or on this node if only this node has the
+    /// session.
     pub(super) async fn update(&self, server: &Arc<Server>, update: LoginUpdate) -> Result<(), NotUpdated> {
         if server.image().logins.get(&update.id).is_none() {
             return if server.security().own_logins().lock().update(&update) {
@@ -224,7 +227,7 @@ impl BrowserSessions {
         }
     }
 
-    /// Returns the controller's reply, if it comes in time.
+    /// Sends a session change to the controller. Returns the reply, or `None` after a failure or a timeout.
     async fn store<R: TypedRequest<Request>>(&self, server: &Arc<Server>, request: R) -> Option<R::Reply> {
         let reply = async {
             let _turn = self.writes.acquire().await;
@@ -263,7 +266,8 @@ fn keep_here(server: &Server, login: StoredLogin) -> Result<(), HttpError> {
     Ok(())
 }
 
-/// A browser can be faster than the controller's log. So a cookie also has the index of an image with its login, and a node waits for that.
+/// Waits briefly until this node's metadata image has reached the log index in a session cookie, and returns the
+/// cookie's secret. A browser's next request may reach a node before the controller's log entry with its login does.
 async fn wait_for_arrival(server: &Server, cookie: &str) -> SessionSecret {
     let (secret, index) = cookie.split_once('.').unwrap_or((cookie, ""));
     if let Ok(index) = index.parse::<i64>() {
@@ -275,7 +279,8 @@ async fn wait_for_arrival(server: &Server, cookie: &str) -> SessionSecret {
     SessionSecret(secret.to_owned())
 }
 
-/// Waits until the other nodes have all that the controller has decided. A node answers a change only then, even an empty one.
+/// Waits until the other live nodes have applied all that the controller has committed. It sends each an empty change,
+/// which a node answers only then.
 async fn wait_for_other_nodes(server: &Server) {
     let Ok(client) = server.cluster().own_client().await else { return };
     let mut others: Vec<i32> = server.image().brokers.keys().copied().collect();

@@ -27,14 +27,15 @@ use super::login::{HttpLogin, Secret, login_listeners};
 use super::memory::RequestMemory;
 use super::{Port, browser};
 
-/// The client id of all callers, in quotas and in the audit log.
+/// The client id of all HTTP callers, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "http";
-/// What a caller is told who wants to change something under `http.open=read`.
+/// The error message for a caller that tries to change something under `http.open=read`.
 pub(super) const ONLY_READS: &str =
     "callers on other hosts may only read: start the node with http.open=all (HIGHWATER_HTTP__OPEN=all)";
-/// Headers that a proxy adds. Its address says nothing about the caller.
+/// Headers that show that a request came through a proxy. The peer address is then the proxy's, and says nothing about
+/// the caller.
 const PROXY_HEADERS: [&str; 2] = ["via", "x-envoy-external-address"];
-/// Parts of the names of more such headers, as in `X-Forwarded-Proto` and `CF-Connecting-IP`.
+/// Substrings of the names of further headers that proxies add, as in `X-Forwarded-Proto` and `CF-Connecting-IP`.
 const PROXY_HEADER_PARTS: [&str; 4] = ["forwarded", "real-ip", "client-ip", "connecting-ip"];
 
 /// A caller that may use the HTTP port with the method of its request.
@@ -59,12 +60,14 @@ impl FromRequestParts<Port> for Caller {
 }
 
 impl Caller {
-    /// Admits the sender of a request. Unless it `only_reads`, that has to be somebody who may change things.
+    /// Authenticates the sender of a request, and charges the request's memory to that user. Unless the request
+    /// `only_reads`, the sender has to be allowed to make changes.
     pub(super) async fn admit(request: &Parts, port: &Port, only_reads: bool) -> Result<Self, HttpError> {
         Ok(Self::identify(request, port, only_reads).await?.sender_of(request))
     }
 
-    /// Admits the sender of a request to the registry, where the certificate of a node is a login, too.
+    /// Authenticates the sender of a request to the schema registry, where a node's TLS certificate also counts as a
+    /// login.
     pub(super) async fn admit_to_registry(request: &Parts, port: &Port) -> Result<Self, HttpError> {
         if request.headers.contains_key(AUTHORIZATION) {
             return Self::admit(request, port, true).await;
@@ -80,14 +83,14 @@ impl Caller {
         Ok(caller.sender_of(request))
     }
 
-    /// Lets what a request uses count against the share of this user.
+    /// Charges the memory and threads that a request uses to this user's fair share.
     pub(super) fn sender_of(self, request: &Parts) -> Self {
         let memory: &Arc<RequestMemory> = request.extensions.get().expect("the request was admitted");
         memory.set_caller_id(memory.caller_id().with_user(self.name()));
         Self { memory: Arc::clone(memory), ..self }
     }
 
-    /// Like [`Self::admit`], for a request that takes none of the callers' memory.
+    /// Authenticates a caller like [`Self::admit`], for a request that does not use the callers' memory budget.
     pub(super) async fn identify(request: &Parts, port: &Port, only_reads: bool) -> Result<Self, HttpError> {
         let server = port.server()?;
         if !server.config().identifies_clients() {
@@ -111,7 +114,8 @@ impl Caller {
     }
 }
 
-/// Checks that a request may carry a login. Returns its address.
+/// Checks that a request may carry credentials: the node accepts passwords or tokens, and TLS is used if the node has
+/// it. Returns the caller's address.
 pub(super) fn check_for_login(server: &Server, request: &Parts) -> Result<SocketAddr, HttpError> {
     let Remote { address, is_tls, .. } = remote(request);
     if login_listeners(server).next().is_none() {
@@ -208,18 +212,20 @@ impl Caller {
         Ok(delegate.client(self.port.peers.clone(), caller, CLIENT_ID).await?)
     }
 
-    /// Finds schemas with the caller's rights. An error may pass.
+    /// Returns a decoder for these schemas, looked up with the caller's permissions. Any error is temporary.
     pub(super) async fn decoder(&self, ids: SchemaIds) -> Result<Decoder, HttpError> {
         Ok(Decoder::new(self.server.schema_sources(), &self.session, CLIENT_ID, ids).await?)
     }
 
-    /// Whether ACLs let the caller do this with something that it did not name.
+    /// Whether ACLs allow the caller this operation, without writing to the audit log. Use it for resources that the
+    /// caller did not name, as in a listing.
     pub(crate) fn allows(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
         self.server.security().authorizer().decide(&self.server.image(), &self.session, operation, kind, name)
             == Access::Allowed
     }
 
-    /// Checks ACLs for what is not done by [`Self::client`]. The audit log gets the same lines as for a request with `key`.
+    /// Checks ACLs for an operation that does not go through [`Self::client`]. The audit log gets the same lines as for
+    /// a Kafka request with `key`.
     pub(crate) fn require(&self, key: ApiKey, operation: Operation, resource: Resource<'_>) -> Result<(), HttpError> {
         let server = &self.server;
         let requester = Requester { session: &self.session, client_id: CLIENT_ID, key };

@@ -42,11 +42,12 @@ pub(super) struct Remote {
     pub(super) is_tls: bool,
     /// Whether a load balancer has sent a PROXY header.
     pub(super) has_proxy: bool,
-    /// Whether it runs on the host of a node.
+    /// Whether the caller runs on the host of a node.
     pub(super) is_on_node_host: bool,
 }
 
-/// The holder of a node's certificate. Each request of such a connection has it as an extension.
+/// A caller that has authenticated with a node's TLS certificate. Each request of its connection has this as an
+/// extension.
 #[derive(Clone)]
 pub(super) struct Administrator {
     pub(super) principal: String,
@@ -59,7 +60,7 @@ struct Prepared {
     administrator: Option<Administrator>,
 }
 
-/// Serves a connection until the caller closes it, it exceeds a time limit, or a new one needs its place.
+/// Serves an HTTP connection until the caller closes it, it times out, or a new connection displaces it.
 pub(super) async fn serve(
     mut stream: TcpStream,
     address: SocketAddr,
@@ -184,7 +185,7 @@ async fn linger(mut stream: WatchedStream, activity: &Activity) -> io::Result<()
     Ok(())
 }
 
-/// The body of an answer. Its exchange lasts until the last of its bytes is written.
+/// The body of a response. It keeps its `HttpExchange` alive until the last of its bytes is written.
 struct AnswerBody {
     body: Body,
     exchange: Arc<HttpExchange>,

@@ -11,16 +11,16 @@ use super::extract::header;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cookie {
-    /// Names a session that all nodes know.
+    /// The cookie of a session that is stored in the controller, and valid on all nodes.
     ClusterSession,
-    /// Names a session that only the node with this id knows.
+    /// The cookie of a session that only the node with this id knows.
     NodeSession(i32),
-    /// Holds a single sign-on while the browser is at the identity provider.
+    /// The cookie with the state of a single sign-on, while the browser is at the identity provider.
     SignOn,
 }
 
 impl Cookie {
-    /// Returns its value in a request.
+    /// Returns this cookie's value in a request.
     pub(super) fn read(self, server: &Server, headers: &HeaderMap) -> Option<String> {
         let start = format!("{}=", self.name(server));
         for line in headers.get_all(COOKIE) {
@@ -33,7 +33,7 @@ impl Cookie {
         None
     }
 
-    /// Returns the header that sets it.
+    /// Returns the `Set-Cookie` header that sets this cookie for `time`.
     pub(super) fn set(self, server: &Server, request: &HeaderMap, value: &str, time: Duration) -> (HeaderName, String) {
         let name = self.name(server);
         let seconds = time.as_secs();
@@ -43,7 +43,7 @@ impl Cookie {
         (SET_COOKIE, format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite={same_site}{secure}"))
     }
 
-    /// Returns the header that deletes it.
+    /// Returns the `Set-Cookie` header that deletes this cookie.
     pub(super) fn delete(self, server: &Server, request: &HeaderMap) -> (HeaderName, String) {
         self.set(server, request, "", Duration::ZERO)
     }

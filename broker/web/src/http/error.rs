@@ -21,32 +21,32 @@ pub(crate) struct HttpError {
 }
 
 impl HttpError {
-    /// An error with the status that fits the code.
+    /// Creates an error with the HTTP status that fits the Kafka error code.
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { status: status(code), code, message: message.into() }
     }
 
-    /// A mistake in the request.
+    /// Creates the error for a mistake in the request.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::InvalidRequest, message)
     }
 
-    /// A body of a type or in an encoding that the node does not read.
+    /// Creates the error for a body whose content type or encoding the node does not support.
     pub(super) fn unsupported(message: impl Into<String>) -> Self {
         Self { status: StatusCode::UNSUPPORTED_MEDIA_TYPE, ..Self::invalid(message) }
     }
 
-    /// A request that the rules of the HTTP port forbid.
+    /// Creates the error for a request that the rules of the HTTP port forbid.
     pub(super) fn forbidden(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::ClusterAuthorizationFailed, message)
     }
 
-    /// A login that is missing, wrong or over.
+    /// Creates the error for a login that is missing, wrong or expired.
     pub(super) fn needs_login(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::SaslAuthenticationFailed, message)
     }
 
-    /// A request that has to wait until others have ended.
+    /// Creates the error for a request that the node is too busy to handle, and that the caller should retry later.
     pub(super) fn busy(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::ThrottlingQuotaExceeded, message)
     }

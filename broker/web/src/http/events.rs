@@ -33,7 +33,8 @@ pub(super) fn is_event_source(headers: &HeaderMap) -> bool {
     header(headers, &ACCEPT).is_some_and(|types| types.to_lowercase().contains(EVENT_STREAM))
 }
 
-/// Sends an error that may pass as the only event of a tail, because any status but 200 ends an `EventSource` permanently.
+/// Middleware that turns a temporary error of `/v1/tail` into a stream with one `failure` event, so that an
+/// `EventSource` reconnects. Any status but 200 would end it permanently.
 pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Response {
     if request.uri().path() != TAIL || !is_event_source(request.headers()) {
         return next.run(request).await;
@@ -55,7 +56,7 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
     ([(CONTENT_TYPE, EVENT_STREAM), (CONNECTION, "close")], events.0).into_response()
 }
 
-/// Events that are sent together.
+/// A buffer of Server-Sent Events that are sent together.
 #[derive(Default)]
 pub(super) struct EventBuffer(Vec<u8>);
 
@@ -85,9 +86,10 @@ impl EventBuffer {
     }
 }
 
-/// Writes to a stream. The response ends when this is dropped.
+/// The writing end of a response of Server-Sent Events. The response ends when this is dropped.
 pub(super) struct EventStream {
-    /// Limited by `capacity`.
+    /// The events that wait to be written. The channel is unbounded, but each entry holds permits of a semaphore that
+    /// limits the queued bytes.
     queue: mpsc::UnboundedSender<(Bytes, Option<OwnedSemaphorePermit>)>,
     capacity: Arc<Semaphore>,
     memory: Arc<RequestMemory>,
@@ -122,8 +124,8 @@ impl EventStream {
         (stream, (headers, Body::from_stream(body)).into_response())
     }
 
-    /// Takes the events, and queues them as soon as the node has memory and the reader has left room for them. Returns how long it
-    /// waited for the reader. Events for which memory is `reserved` do not wait for it again.
+    /// Drains `events` into the stream, as soon as the node has memory for them and the reader has caught up enough.
+    /// Returns how long it waited for the reader. Events whose memory is already `reserved` do not wait for it again.
     pub(super) async fn send(
         &self,
         events: &mut EventBuffer,
@@ -151,8 +153,8 @@ impl EventStream {
         Ok(started.elapsed())
     }
 
-    /// Runs the work that writes to this stream, until the reader leaves, its login ends, or it loses its place.
-    /// An error is the last event.
+    /// Runs the work that writes to this stream, until the reader disconnects, its login ends, or its permit is
+    /// reclaimed for another caller. An error is sent as the last event.
     pub(super) async fn run(
         &self,
         caller: &Caller,

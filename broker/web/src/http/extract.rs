@@ -84,12 +84,12 @@ impl Query {
         value.parse().map(Some).map_err(|why| HttpError::invalid(format!("{name}={value}: {why}")))
     }
 
-    /// Parses a number that has only the limits of its type.
+    /// Parses a numeric query parameter that has no limits but those of its type.
     pub(crate) fn number<T: FromStr<Err: Display>>(&self, name: &str) -> Result<Option<T>, HttpError> {
         self.parse(name).map_err(|_| self.wrong(name, "a whole number from 0 to 2147483647"))
     }
 
-    /// Parses a number that has limits.
+    /// Parses a numeric query parameter that has to be within `limits`.
     pub(crate) fn within<T>(&self, name: &str, limits: RangeInclusive<T>) -> Result<Option<T>, HttpError>
     where
         T: FromStr<Err: Display> + PartialOrd + Display,
@@ -100,7 +100,8 @@ impl Query {
         }
     }
 
-    /// Returns what the word in a parameter stands for.
+    /// Looks up a query parameter's value among `words`, ignoring case, and returns the value paired with it. Fails for
+    /// any other word.
     pub(crate) fn choose<T: Copy>(&self, name: &str, words: &[(&str, T)]) -> Result<Option<T>, HttpError> {
         let Some(given) = self.parse::<String>(name)? else { return Ok(None) };
         match words.iter().find(|(word, _)| word.eq_ignore_ascii_case(&given)) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-/// Values that are each kept for some time.
+/// A cache whose values expire a fixed time after they were inserted.
 pub(super) struct Kept<K, V> {
     values: Arc<Mutex<HashMap<K, V>>>,
     time: Duration,
@@ -22,7 +22,7 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Clone + Send + 'static> Kept<K, V
         self.values.lock().get(key).cloned()
     }
 
-    /// Keeps a value, unless there are `limit` values already, or one with this key.
+    /// Caches a value, unless the cache already has `limit` values, or a value with this key.
     pub(super) fn keep(&self, key: K, value: &V, limit: usize) {
         let mut values = self.values.lock();
         if values.len() < limit && !values.contains_key(&key) {

@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 use super::Port;
 use super::error::HttpError;
 
-/// What a caller presents.
+/// The credentials that an HTTP caller presents: a password or a token.
 pub(super) enum Secret {
     Password { user: String, password: Zeroizing<String> },
     Token(Zeroizing<String>),
@@ -38,7 +38,7 @@ impl Secret {
         parsed.ok_or_else(|| HttpError::needs_login(wrong))
     }
 
-    /// Returns the SASL message that says the same.
+    /// Converts these credentials into the equivalent SASL mechanism and message.
     fn message(&self) -> (SaslMechanism, Zeroizing<String>) {
         match self {
             Self::Password { user, password } => (SaslMechanism::Plain, format!("\0{user}\0{}", **password).into()),
@@ -55,7 +55,7 @@ impl Secret {
         Some(Self::Password { user: user.to_owned(), password: password.to_owned().into() })
     }
 
-    /// Whether a Kafka client could log in with it at a listener.
+    /// Whether a listener has a SASL mechanism with which a Kafka client could use these credentials.
     fn suits(&self, server: &Server, listener: &LoginSettings) -> bool {
         let Self::Password { user, .. } = self else { return listener.tokens.is_some() };
         let image = server.image();
@@ -75,12 +75,13 @@ impl Secret {
 #[derive(Clone)]
 pub(super) struct HttpLogin {
     pub(super) user: String,
-    /// Only for display.
+    /// The user's display name. It does not affect permissions.
     pub(super) name: Option<String>,
     pub(super) token_groups: TokenGroups,
-    /// See [`password_stamp`].
+    /// A digest of the user's password at the time of the login, so that a password change ends the login. See
+    /// [`password_stamp`].
     pub(super) stamp: Vec<u8>,
-    /// When it ends, in milliseconds since the Unix epoch.
+    /// When the login expires, in milliseconds since the Unix epoch.
     pub(super) ends_ms: Option<i64>,
 }
 
@@ -126,7 +127,7 @@ impl HttpLogin {
         })
     }
 
-    /// Returns this login, ending after some time at the latest.
+    /// Returns this login, limited to expire after `time` at the latest.
     pub(super) fn for_at_most(self, server: &Server, time: Duration) -> Self {
         let end = server.cluster().clocks().end_after(time.min(self.time_left(server)));
         Self { ends_ms: Some(self.ends_ms.map_or(end, |known| known.min(end))), ..self }

@@ -15,13 +15,14 @@ use tokio::time::timeout;
 use super::error::HttpError;
 use super::limits::PROBE_BYTES;
 
-/// A pool of its own, and any that it is a part of.
+/// A memory budget for HTTP bodies: its own pool, followed by any larger pool that it is a part of.
 pub(super) struct HttpMemory {
     pools: Vec<Arc<Pool>>,
 }
 
 impl HttpMemory {
-    /// Leaves a quarter of the memory for requests to those of Kafka's protocol, which the routes need, too.
+    /// Creates the memory budget for ordinary HTTP callers. It leaves a quarter of the node's request memory to Kafka
+    /// requests, which the HTTP routes depend on too.
     pub(super) fn for_callers(budget: &Budget) -> Arc<Self> {
         let own = budget.pools.add_sized("http_bytes", Sizing::ThreeQuartersOf(Arc::clone(&budget.memory)), Hold::Long);
         Arc::new(Self { pools: vec![own, Arc::clone(&budget.memory)] })
@@ -36,7 +37,7 @@ impl HttpMemory {
         self.pools.iter().any(|pool| pool.has_waiters())
     }
 
-    /// Whether a caller waits that has less than this one.
+    /// Whether memory is awaited by a caller that holds less of it than `holder` does.
     pub(super) fn is_wanted_from(&self, holder: CallerId) -> bool {
         self.pools.iter().any(|pool| pool.is_wanted_from(holder, 0))
     }
@@ -47,23 +48,24 @@ impl HttpMemory {
     }
 }
 
-/// The way of one request to memory. Each admitted request has it as an extension.
+/// The memory reservations of one HTTP request. Each admitted request has it as an extension.
 pub(super) struct RequestMemory {
     memory: Arc<HttpMemory>,
     caller_id: Mutex<CallerId>,
-    /// What is reserved for the answer.
+    /// The memory reserved for the response.
     answer: Mutex<Option<MemoryShare>>,
 }
 
 impl RequestMemory {
-    /// The first parts of the path name the topic, group or subject. The user is not known yet.
+    /// Creates the reservations of a request. The user is not known yet, so the request's fair share is keyed by the
+    /// first parts of its path, which name the topic, group or subject.
     pub(super) fn new(memory: &Arc<HttpMemory>, uri: &Uri) -> Arc<Self> {
         let start: Vec<&str> = uri.path().split('/').filter(|part| !part.is_empty()).take(3).collect();
         let caller_id = CallerId::new("", start, ());
         Arc::new(Self { memory: Arc::clone(memory), caller_id: Mutex::new(caller_id), answer: Mutex::default() })
     }
 
-    /// Returns as whom the request takes turns, for memory and for threads.
+    /// Returns the identity under which the request gets its fair share of memory and threads.
     pub(super) fn caller_id(&self) -> CallerId {
         *self.caller_id.lock()
     }
@@ -72,19 +74,20 @@ impl RequestMemory {
         *self.caller_id.lock() = caller_id;
     }
 
-    /// Returns a share that has no bytes yet.
+    /// Returns an empty memory reservation for this request.
     pub(super) fn share(&self) -> MemoryShare {
         MemoryShare { permits: self.memory.pools.iter().map(|pool| pool.empty(self.caller_id())).collect() }
     }
 
-    /// Waits some time for this many bytes.
+    /// Reserves `bytes` of memory. Fails if they do not become free within `MEMORY_WAIT`.
     pub(super) async fn take(&self, bytes: usize) -> Result<MemoryShare, HttpError> {
         let mut share = self.share();
         share.grow_to(bytes).await?;
         Ok(share)
     }
 
-    /// Waits some time for the memory of an answer that is about to be built. It stays reserved until the answer is written.
+    /// Reserves memory for a response that is about to be built, waiting up to `MEMORY_WAIT`. It stays reserved until
+    /// the response is written.
     pub(super) async fn reserve(&self, bytes: usize) -> Result<(), HttpError> {
         let mut share = self.take_reserved();
         share.grow_to(bytes).await?;
@@ -103,12 +106,13 @@ impl RequestMemory {
 
 /// Memory that one request has taken. Dropping it returns the memory.
 pub(super) struct MemoryShare {
-    /// One for each pool, the smallest pool first.
+    /// One permit for each pool of the budget, the smallest pool first.
     permits: Vec<Permit>,
 }
 
 impl MemoryShare {
-    /// Waits some time until the share has this many bytes. As on the Kafka port, a small request needs none if none is free.
+    /// Grows the reservation to `bytes`, waiting up to `MEMORY_WAIT`. As on the Kafka port, a small request proceeds
+    /// without a reservation if no memory is free.
     pub(super) async fn grow_to(&mut self, mut bytes: usize) -> Result<(), HttpError> {
         if self.try_grow_to(bytes) || bytes <= READ_BYTES {
             return Ok(());
@@ -126,12 +130,12 @@ impl MemoryShare {
         Err(HttpError::busy("queued.max.request.bytes or the node's free memory is used up: try again"))
     }
 
-    /// Notes how many of its bytes are in use.
+    /// Records how many of the reserved bytes are actually in use.
     pub(super) fn set_filled(&mut self, bytes: usize) {
         self.permits.iter_mut().for_each(|permit| permit.set_filled(bytes));
     }
 
-    /// Grows to this many bytes if they are free now. Returns whether the share has them.
+    /// Grows the reservation to `bytes` if that is possible without waiting. Returns whether it has that size now.
     pub(super) fn try_grow_to(&mut self, mut bytes: usize) -> bool {
         for permit in &mut self.permits {
             if !permit.try_resize(bytes.max(permit.amount())) {
@@ -143,7 +147,7 @@ impl MemoryShare {
         true
     }
 
-    /// Counts bytes that are in use already.
+    /// Sets the reservation to `bytes` without waiting, to account for memory that is already in use.
     pub(super) fn resize(&mut self, bytes: usize) {
         self.permits.iter_mut().for_each(|permit| permit.resize(bytes));
     }

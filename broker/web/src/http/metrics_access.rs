@@ -18,7 +18,8 @@ use super::error::HttpError;
 use super::{Port, browser};
 use crate::metrics::Viewer;
 
-/// Adds the [`Viewer`] to a request. It runs before the request waits for its turn, so that rejected callers take none.
+/// Middleware that authenticates the caller of `/metrics`, and adds the [`Viewer`] to the request. It runs before the
+/// concurrency limit, so that rejected callers use none of it.
 pub(super) async fn identify(State(port): State<Port>, request: Request, next: Next) -> Response {
     let (mut head, body) = request.into_parts();
     match viewer(&port, &head).await {

@@ -76,24 +76,24 @@ pub type StartedServer = Arc<OnceLock<Arc<Server>>>;
 const STARTING: &str =
     "the node is starting: it is recovering its log, or waiting for the other nodes of its cluster\n";
 
-/// What the routes share.
+/// The state that all routes of an HTTP port share.
 #[derive(Clone)]
 pub struct Port {
     started: StartedServer,
-    /// The way to other nodes, if there are any.
+    /// The port through which this node reaches other nodes, if there are any.
     peers: Option<PeerPort>,
     stopping: watch::Receiver<bool>,
     access: Arc<HttpSettings>,
     proxy: Arc<ProxySettings>,
     budget: Arc<Budget>,
-    /// The callers' part of the budget's memory.
+    /// The part of the node's memory budget that ordinary HTTP callers may use.
     memory: Arc<HttpMemory>,
     probe_memory: Arc<HttpMemory>,
     metrics_pages: Arc<Pool>,
-    /// One, so that scrapers leave the other cores to clients.
+    /// The threads that build metrics pages. There is only one, so that scrapers leave the other cores to clients.
     metrics_threads: Arc<Pool>,
     metrics_aggregator: Arc<Mutex<Aggregator>>,
-    /// When the log last said that requests are rejected.
+    /// When the node last logged that it rejects HTTP requests.
     rejection_reported: Arc<Mutex<Option<Instant>>>,
     /// Limits the logins in progress.
     entrance: Arc<Entrance>,
@@ -101,7 +101,8 @@ pub struct Port {
     records: Arc<RecordRoutes>,
     queues: Arc<KeptQueues>,
     catch_up: Arc<rollout::CatchUp>,
-    /// Whether this is the second port, which has only the schema registry. Without logins it admits everybody, like Kafka's port.
+    /// Whether this is the separate port that serves only the schema registry. On a node without logins, it admits
+    /// everybody, like the Kafka port.
     is_registry: bool,
 }
 
@@ -139,7 +140,7 @@ impl Port {
         }
     }
 
-    /// Returns the second port, which shares all limits with this one.
+    /// Returns the state for the separate schema registry port, which shares all limits with this port.
     pub fn for_registry(&self) -> Self {
         Self { is_registry: true, ..self.clone() }
     }
@@ -150,14 +151,14 @@ impl Port {
     }
 }
 
-/// Serves until the node stops.
+/// Serves HTTP on a socket until the node stops.
 pub fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) -> BoxFuture<'static, ()> {
     let router = if port.is_registry { guarded(Router::new().fallback(registry::serve), &port) } else { router(&port) };
     // The crate that polls a future compiles it. A boxed one is compiled here, where a release optimizes for size.
     Box::pin(listener::accept(socket, certificate, router, port))
 }
 
-/// A test compares the probes with `openapi.json`.
+/// Builds the router of the main HTTP port. A test compares its health and metrics routes with `openapi.json`.
 fn router(port: &Port) -> Router {
     let probes = Router::new()
         .route(
@@ -213,7 +214,8 @@ async fn metrics(
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }
 
-/// Answers as Confluent's servers do. By this, a client makes sure that it has found the right port before it sends a password.
+/// Handles `GET /v1/metadata/id`, and returns the cluster id as Confluent's servers do. A client uses it to make sure
+/// that it has found the right port before it sends a password.
 async fn cluster_id(State(started): State<StartedServer>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let id = started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?.image().cluster_id.to_string();
     let body = sorted(&ClusterId::new(id));
@@ -239,9 +241,9 @@ fn offline_partitions(server: &Server) -> Vec<String> {
     lines
 }
 
-/// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions
-/// are listed, or counted on a secured node, but do not make a node unready. With `?exclude=disk`, neither does a full
-/// disk: clients need the node to make room.
+/// Handles `/readyz`. A node is ready if it is in contact with a controller, and its disk responds and has space for
+/// records. Offline partitions are listed, or only counted on a secured node, but do not make a node unready. With
+/// `?exclude=disk`, a full disk does not either, because clients need to reach the node to free space.
 async fn ready(State(started): State<StartedServer>, uri: axum::http::Uri) -> (StatusCode, String) {
     let Some(server) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if let Some(reason) = server.node().why_second_cluster() {

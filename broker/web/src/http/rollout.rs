@@ -16,19 +16,21 @@ use uuid::Uuid;
 
 use super::{Port, STARTING};
 
-/// How long a partition whose disks still exist may seem to have no leader. The leader may only not have reached this node yet, as
-/// when DNS still has its old address.
+/// How long `/caught-up` waits for a partition whose disks still exist, but that seems to have no leader. The leader
+/// may just not have reached this node yet, for example while DNS still has the node's old address.
 const LEADER_WAIT: Duration = Duration::from_secs(60);
 
-/// What `/caught-up` remembers.
+/// The state that the `/caught-up` probe keeps between requests.
 #[derive(Default)]
 pub(super) struct CatchUp {
     first_check: OnceLock<Instant>,
-    /// Never reset: a node that lags under load must not leave its service.
+    /// Whether the node has caught up once. It is never reset, because a node that lags under load must not be taken
+    /// out of service.
     is_done: AtomicBool,
 }
 
-/// Succeeds once all replicas of this node that have a leader are in sync, and from then on.
+/// Handles `/caught-up`. It succeeds once all replicas of this node that have a leader are in sync, and always from
+/// then on.
 pub(super) async fn caught_up(State(port): State<Port>) -> (StatusCode, String) {
     let Some(server) = port.started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if !port.catch_up.is_done.load(Ordering::Relaxed) {
@@ -46,8 +48,8 @@ pub(super) async fn caught_up(State(port): State<Port>) -> (StatusCode, String) 
     (StatusCode::OK, "caught up\n".to_owned())
 }
 
-/// Succeeds unless the controller or a partition would lose its majority without this node, and waiting could change that.
-/// It also fails while clients cannot find a node that would take over.
+/// Handles `/may-stop`. It fails if the controller or a partition would lose its quorum without this node, and waiting
+/// could change that. It also fails while clients cannot reach a node that would take over.
 pub(super) async fn may_stop(State(port): State<Port>) -> (StatusCode, String) {
     match port.started.get().and_then(|server| reason_to_stay(server)) {
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason),
@@ -102,10 +104,10 @@ fn what_needs_this_node(server: &Server) -> Option<String> {
     (partitions > 0).then(|| count(partitions, "partition"))
 }
 
-/// A stop of this node.
+/// A planned stop of this node, for checking which partitions would lose their quorum.
 struct Stop<'a> {
     node: &'a Node,
-    /// The nodes that have begun their own.
+    /// The nodes that have already begun to shut down.
     stopping: Vec<i32>,
 }
 

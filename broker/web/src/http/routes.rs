@@ -12,7 +12,7 @@ use super::records::{produce, read, search, tail};
 use super::{Port, queues, session, sso, ticket};
 
 const OPENAPI: &str = include_str!("openapi.json");
-/// How the manual writes the parts of a path.
+/// The path parameters of the routes, each with the placeholder that the manual uses for it.
 const PLACEHOLDERS: [(&str, &str); 4] =
     [("{topic}", "TOPIC"), ("{partition}", "N"), ("{offset}", "OFFSET"), ("{group}", "GROUP")];
 
@@ -56,7 +56,7 @@ pub(super) fn list() -> String {
     PLACEHOLDERS.iter().fold(list, |list, (name, word)| list.replace(name, word))
 }
 
-/// It needs no login, because it says nothing about this cluster.
+/// Serves the OpenAPI description. It needs no login, because it says nothing about this cluster.
 async fn openapi() -> impl IntoResponse {
     ([(CONTENT_TYPE, "application/json")], OPENAPI)
 }

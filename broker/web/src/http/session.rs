@@ -13,7 +13,7 @@ use super::extract::{Json, Sorted};
 use super::login::{HttpLogin, Secret};
 use super::{Port, browser};
 
-/// `GET`: says who the caller is.
+/// Handles `GET /v1/session`: describes the caller and its login.
 pub(super) async fn describe(caller: Caller) -> Json<Sorted<Session>> {
     let has_groups_claim = caller.server.config().sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some());
     let groups = has_groups_claim.then_some(&caller.session.token_groups);
@@ -36,7 +36,7 @@ struct LoginForm {
     token: Option<String>,
 }
 
-/// `POST`: logs in.
+/// Handles `POST /v1/session`: logs in with a password or a token, and starts a browser session.
 pub(super) async fn create(State(port): State<Port>, request: Request) -> Result<Response, HttpError> {
     let server = port.server()?;
     let (parts, body) = request.into_parts();
@@ -58,7 +58,7 @@ pub(super) async fn create(State(port): State<Port>, request: Request) -> Result
     Ok((AppendHeaders(cookies), describe(Caller::of_browser(&port, address, session)?).await).into_response())
 }
 
-/// `DELETE`: logs out.
+/// Handles `DELETE /v1/session`: logs out, and deletes the session cookies.
 pub(super) async fn delete(caller: Caller, headers: HeaderMap) -> Result<impl IntoResponse, HttpError> {
     if let Some(session) = &caller.browser {
         caller.port.sessions.end(&caller.server, &session.secret).await?;

@@ -29,7 +29,7 @@ use super::{Port, browser};
 
 const DEFAULT_SECONDS: u64 = 3600;
 
-/// What a ticket says.
+/// The signed content of a ticket, which is a login that fits into a URL and may only read some topics.
 #[derive(Serialize, Deserialize)]
 struct TicketClaims {
     user: String,
@@ -39,7 +39,8 @@ struct TicketClaims {
     ends_ms: i64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     groups: Vec<String>,
-    /// The tickets of older releases do not say this, so they escape no DENY.
+    /// Whether `groups` has all groups of the user. It is false for the tickets of older releases, so that they cannot
+    /// escape a DENY for a group.
     #[serde(default)]
     has_all_groups: bool,
 }
@@ -51,7 +52,7 @@ pub(super) struct TicketRequest {
     seconds: Option<u64>,
 }
 
-/// `POST`: issues a ticket.
+/// Handles `POST /v1/tickets`: issues a ticket with which the caller can read some topics.
 pub(super) async fn create(
     caller: Caller,
     Json(request): Json<TicketRequest>,
@@ -101,7 +102,8 @@ pub(super) async fn create(
     Ok(Json(Sorted(Ticket { ticket, expires: claims.ends_ms })))
 }
 
-/// Signs the claims together with the user's password, so that the ticket ends with it.
+/// Signs a ticket's claims together with a digest of the user's password, so that a password change invalidates the
+/// ticket.
 fn signature(server: &Server, stamp: &[u8], claims: &str) -> Result<String, HttpError> {
     let no_secret = "the cluster has not stored its secret yet: try again";
     let secret = server.image().security.secret.clone();
@@ -113,7 +115,7 @@ fn signature(server: &Server, stamp: &[u8], claims: &str) -> Result<String, Http
 /// The caller of a route that reads records. It may have a ticket instead of another login.
 pub(super) struct ReadingCaller {
     pub(super) caller: Caller,
-    /// The topics that its ticket names.
+    /// The topics that the caller's ticket allows, or `None` if it has no ticket.
     pub(super) topics: Option<Vec<String>>,
 }
 

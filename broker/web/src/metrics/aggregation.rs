@@ -12,7 +12,8 @@ use std::hash::{BuildHasher, RandomState};
 
 use super::lag::escape_label;
 
-/// The labels whose values are words of this program, or ids of nodes. Every other label counts as a name.
+/// The labels that everybody may see, because their values are fixed words or node ids. Every other label counts as a
+/// name that may be private.
 const PUBLIC_LABELS: [&str; 15] = [
     "api",
     "kind",
@@ -31,23 +32,24 @@ const PUBLIC_LABELS: [&str; 15] = [
     "work",
 ];
 
-/// Removes names from pages, and keeps their sums of counters from falling.
+/// Removes the names of topics, groups and other resources from metrics pages by aggregating their series, and keeps
+/// the aggregated counters monotonic.
 ///
-/// Prometheus takes a counter that falls for a restart, and its whole value for new events. So a sum still includes the
-/// last values of series that have ended, such as those of a deleted topic.
+/// Prometheus treats a counter that falls as a restart, and counts its whole value as new events. So a sum still
+/// includes the last values of series that have ended, such as those of a deleted topic.
 #[derive(Default)]
 pub(crate) struct Aggregator {
     hasher: RandomState,
     /// The counters with names on the last page, by the hash of their series.
     counters: HashMap<u64, Counter>,
-    /// What the ended counters had counted, by the hash of their sum's series.
+    /// The final values of counters that have ended, summed by the hash of the aggregated series that they belong to.
     ended: HashMap<u64, f64>,
 }
 
 /// A label of a series.
 pub(super) struct Label<'a> {
     pub(super) name: &'a str,
-    /// Without escapes.
+    /// The label's value, unescaped.
     pub(super) value: Cow<'a, str>,
 }
 
@@ -57,7 +59,7 @@ struct Counter {
     value: f64,
 }
 
-/// A line with a value.
+/// One parsed line of a metrics page: a series and its value.
 struct Sample<'a> {
     /// The metric with its labels, as written.
     series: &'a str,
@@ -74,7 +76,7 @@ enum Merge {
     Sum,
     Max,
     Min,
-    /// No single value would mean anything.
+    /// The series are left out, because no aggregated value would be meaningful.
     Omit,
 }
 
@@ -98,7 +100,8 @@ impl Aggregator {
         text
     }
 
-    /// Remembers a counter, and removes it from the `earlier` ones unless it was reset.
+    /// Records a counter's current value, and removes it from `earlier` unless it was reset. Counters that remain in
+    /// `earlier` count as ended.
     fn note_counter(&mut self, sample: &Sample<'_>, earlier: &mut HashMap<u64, Counter>) {
         let series = self.hasher.hash_one(sample.series);
         if earlier.get(&series).is_some_and(|counter| counter.value <= sample.value) {
@@ -157,7 +160,8 @@ fn families(page: &str) -> impl Iterator<Item = (Merge, &str)> {
 }
 
 impl Merge {
-    /// A gauge that an alert reads is merged so that its worst value wins.
+    /// Returns how to aggregate the series of a metric. A gauge that an alert reads is merged so that its worst value
+    /// wins.
     fn of(metric: &str, kind: &str) -> Self {
         match metric {
             _ if kind != "gauge" => Self::Counter,
@@ -214,8 +218,8 @@ impl Label<'_> {
         PUBLIC_LABELS.contains(&self.name)
     }
 
-    /// Returns what everybody may know of the value. The groups of our own tools keep a pattern, because the alerts
-    /// treat them differently.
+    /// Returns the form of the label's value that everybody may see, if any. The groups of Highwater's own tools become
+    /// a pattern, because alerts treat them differently.
     fn public_value(&self) -> Option<&str> {
         match self.name {
             "consumergroup" if self.value.starts_with("highwater-archive.") => Some("highwater-archive.*"),

@@ -17,24 +17,25 @@ use highwater_storage::journal::record::LogId;
 
 use super::limits::{COORDINATOR_WAIT, GROUP_SERIES_BYTES};
 
-/// A line of a group without the names of group and topic, and how many a partition and a topic have.
+/// The estimated size of a group's metrics line, without the names of group and topic. `PARTITION_LINES` and
+/// `TOPIC_LINES` are the number of lines per partition and per topic.
 const LINE_BYTES: usize = 80;
 const PARTITION_LINES: usize = 3;
 const TOPIC_LINES: usize = 2;
 /// The free memory that one byte of the page needs, for its sources and for the pages of other scrapers.
 const PAGE_MEMORY_FACTOR: usize = 5;
 
-/// What the coordinators that lead on this node have.
+/// The groups and transactions that this node coordinates, as read for a metrics page.
 pub(super) struct Coordinated {
-    /// Those that were used last come first.
+    /// The groups, the most recently used first.
     pub(super) groups: Vec<GroupReport>,
     pub(super) omitted_groups: usize,
-    /// Those that are open, or wait for markers.
+    /// The transactions that are open, or wait for their markers.
     pub(super) transactions: Vec<Description>,
     pub(super) blocked_coordinators: usize,
 }
 
-/// A group that may get onto the page.
+/// A group that is a candidate for the metrics page, with its last use and the size of its lines.
 struct RankedGroup {
     id: String,
     /// The position of its coordinator in the node's list.
@@ -43,7 +44,7 @@ struct RankedGroup {
     page_bytes: usize,
 }
 
-/// Reads machines, with one allowance of time for all their locks.
+/// Reads the state machines of coordinators, with one shared time budget for waiting on their locks.
 struct MachineReader {
     wait_left: Duration,
     blocked: BTreeSet<LogId>,
@@ -55,7 +56,7 @@ impl Coordinated {
         Self::read_at_most(server, max_bytes)
     }
 
-    /// Reads the groups whose lines would take up to so many bytes.
+    /// Reads the unfinished transactions, and the most recently used groups whose metrics lines fit into `max_bytes`.
     pub(super) fn read_at_most(server: &Server, max_bytes: usize) -> Self {
         let image = server.image();
         let wall = server.clock().earliest();
@@ -97,7 +98,8 @@ impl RankedGroup {
 }
 
 impl MachineReader {
-    /// Returns `None` if the replica does not lead, or is blocked.
+    /// Runs `read` on a replica's state machine. Returns `None` if the replica does not lead, or if its lock is not
+    /// free in time.
     fn read<M: Machine, T>(&mut self, replica: &Arc<Replica<M>>, read: impl FnOnce(&M) -> T) -> Option<T> {
         replica.serving()?;
         let asked_at = Instant::now();
@@ -113,7 +115,7 @@ impl MachineReader {
     }
 }
 
-/// Keeps the groups that were used last, as far as they fit. Returns the number of the others.
+/// Keeps the most recently used groups that fit into `max_bytes`. Returns how many groups were dropped.
 fn keep_newest(groups: &mut Vec<RankedGroup>, max_bytes: usize) -> usize {
     let all = groups.len();
     // A group that never fits must not take the older ones with it.

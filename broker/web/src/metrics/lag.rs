@@ -42,14 +42,14 @@ pub(crate) async fn measure(
 struct PartitionLag {
     labels: String,
     committed: i64,
-    /// Unknown if neither a local replica nor the partition's leader answered.
+    /// The lag, or `None` if neither a local replica nor the partition's leader answered.
     lag: Option<Lag>,
 }
 
 /// The sums of a group's partitions in one topic.
 struct TopicLag {
     committed: i64,
-    /// Unknown if the lag of any partition is.
+    /// The total lag in records, or `None` if the lag of any partition is unknown.
     records: Option<i64>,
     /// Offsets that were deleted before the group committed them.
     deleted: i64,
@@ -143,7 +143,7 @@ fn write_partitions(page: &mut Page, partitions: &[PartitionLag], now: i64) {
     }
 }
 
-/// Takes the sums by their labels.
+/// Writes the lag metrics that are summed per group and topic. `topics` is keyed by the labels of each series.
 fn write_topics(page: &mut Page, topics: &BTreeMap<String, TopicLag>) {
     let name = "kafka_consumergroup_current_offset_sum";
     page.family(name, "gauge", "Sum of the committed offsets of a topic's partitions.");
@@ -166,7 +166,8 @@ fn write_topics(page: &mut Page, topics: &BTreeMap<String, TopicLag>) {
     }
 }
 
-/// Takes the records by their labels.
+/// Writes the lag in assigned partitions that have no committed offset. `topics` has the number of records by the
+/// labels of each series.
 fn write_without_commit(page: &mut Page, topics: &BTreeMap<String, i64>) {
     let name = "highwater_consumergroup_lag_without_commit";
     page.family(

@@ -17,9 +17,10 @@ use super::coordinators::Coordinated;
 use super::lag;
 use super::limits::LAG_TIME;
 
-/// A measurement takes the groups that would fill this much of the page of metrics, which is about 3,000 partitions.
+/// Limits one lag measurement to the groups that would fill this many bytes of the metrics page, which is about 3,000
+/// partitions.
 const PAGE_BYTES: usize = 1 << 20;
-/// The age of records without a timestamp.
+/// The value that stands for an unknown age, as of records without a timestamp.
 const UNKNOWN_AGE_MS: i64 = -1;
 
 /// Returns a sample for each topic of each group. The groups that were used last come first.
@@ -49,7 +50,8 @@ pub(crate) async fn measure(server: &Arc<Server>, time_ms: i64) -> Result<Vec<(S
     .await
 }
 
-/// Leaves out the partitions whose lag is unknown, as the page of a group does.
+/// Returns a group's lag sample for each of its topics. Partitions whose lag is unknown are left out, as on the group's
+/// page in the console.
 fn samples_of(group: &GroupReport, server: &Server, image: &Image, lags: &Lags, time_ms: i64) -> Vec<LagSample> {
     let offsets = group.offsets.iter().map(|offset| (&offset.topic, lags.of(server, image, offset_position(offset))));
     let queues = group.queues.iter().map(|queue| (&queue.topic, lags.of_queue(server, image, queue)));

@@ -57,7 +57,7 @@ pub(crate) async fn scrape(
     on_thread(server, threads, write).await
 }
 
-/// Runs a step that takes long, or reads from the disk.
+/// Runs a step of a scrape on a blocking thread, because it takes long or reads from the disk.
 async fn on_thread<T: Send + 'static>(
     server: &Arc<Server>,
     threads: &Arc<Pool>,
@@ -171,7 +171,8 @@ fn write_memory(page: &mut Page, server: &Server) {
     }
 }
 
-/// Writes which nodes this one hears.
+/// Writes the metrics about which nodes are alive, as seen from this node, and about this node's demotion and clock
+/// skew.
 fn write_nodes(page: &mut Page, server: &Server) {
     let image = server.image();
     let node = server.node();

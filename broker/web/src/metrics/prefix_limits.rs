@@ -5,7 +5,8 @@ use highwater_protocol::limit::Amount;
 use highwater_services::base::page::Page;
 use highwater_services::prefix_limits::used;
 
-/// A page without `has_names` gets the prefix that is closest to its limit: a sum would hide a full one.
+/// Writes the usage and the limits of topic name prefixes. Without `has_names`, only the prefix that is closest to each
+/// limit is shown, because a sum would hide a full one.
 pub(super) fn write(page: &mut Page, server: &Server, has_names: bool) {
     let image = server.image();
     for (amount, use_name, limit_name, what) in [

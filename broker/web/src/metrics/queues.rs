@@ -56,7 +56,7 @@ pub(super) fn write(page: &mut Page, server: &Server) {
     }
 }
 
-/// Returns nothing if the topic does not exist.
+/// Returns the metric labels of a share group and a topic, or `None` if the topic does not exist.
 fn queue_labels(image: &Image, group: &str, topic_id: Uuid) -> Option<String> {
     let topic = image.topic_by_id(topic_id)?;
     Some(format!("group=\"{}\",topic=\"{}\"", escape_label(group), topic.name))

@@ -36,7 +36,8 @@ pub(super) fn write(page: &mut Page, server: &Server) {
     page.counter("highwater_remote_read_failures_total", "Failed reads from the bucket.", counts.failed_reads);
 }
 
-/// A node that neither has nor needs a bucket writes no samples, so that no alert fires.
+/// Writes the metrics of the bucket and of backups. A node that neither has nor needs a bucket writes no samples, so
+/// that no alert fires.
 fn write_bucket(page: &mut Page, bucket: &DescribedBucket, is_owned: bool, topics: &[RemoteTopic]) {
     let node = [(String::new(), ())];
     page.each("highwater_bucket_usable", "1 if this node has a bucket, and can use it.", &node, |()| {
@@ -66,7 +67,7 @@ fn oldest_backup_ms(bucket: &DescribedBucket, topics: &[RemoteTopic]) -> i64 {
     oldest_ms
 }
 
-/// A leader without a backup counts from its election.
+/// Returns the age of a leader's last backup, or the time since its election if it has made none.
 fn time_without_backup_ms(backup_age_ms: i64, led_ms: i64) -> i64 {
     if backup_age_ms >= 0 { backup_age_ms } else { led_ms.max(0) }
 }

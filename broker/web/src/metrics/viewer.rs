@@ -20,12 +20,12 @@ pub(crate) enum Viewer {
 }
 
 impl Viewer {
-    /// Whether it may describe the cluster, which includes all names, as it does for events.
+    /// Whether the viewer may describe the cluster, and so may see all names in the metrics, as it may in events.
     pub(super) fn sees_all(&self, server: &Server, image: &Image) -> bool {
         self.may_describe(server, image, Resource::Cluster)
     }
 
-    /// Whether the ACLs of a topic or a group show it this label.
+    /// Whether the viewer may see this label, according to the ACLs of the topic or group that it names.
     pub(super) fn sees(&self, server: &Server, image: &Image, label: &Label<'_>) -> bool {
         match label.name {
             "topic" => self.may_describe(server, image, Resource::Topic(&label.value)),

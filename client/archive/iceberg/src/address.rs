@@ -17,7 +17,7 @@ pub enum TableAddress {
     Catalog(CatalogAddress),
 }
 
-/// AWS's variables fill in what is missing here.
+/// Options for access to S3. AWS's environment variables fill in what is missing here.
 #[derive(Clone, Debug, Default)]
 pub struct S3Options {
     pub endpoint: Option<String>,
@@ -58,7 +58,7 @@ pub enum Login {
 #[derive(Clone)]
 pub enum Secret {
     Text(String),
-    /// It is read for each use, since another program may renew it.
+    /// A file with the secret. It is read on each use, because another program may renew it.
     File(PathBuf),
 }
 

@@ -7,17 +7,17 @@ pub struct DataFile {
     pub day: Option<i32>,
     pub records: u64,
     pub bytes: u64,
-    /// Readers skip files by these. Any column may be left out.
+    /// The column metrics by which readers skip files. Any column may be left out.
     pub columns: Vec<ColumnMetrics>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColumnMetrics {
     pub field_id: i32,
-    /// With the nulls.
+    /// The number of values, including nulls.
     pub values: u64,
     pub nulls: u64,
-    /// In the file.
+    /// The size of the column in the file.
     pub bytes: u64,
     /// The lowest and the highest value as Iceberg writes single values: numbers and timestamps are little-endian.
     pub bounds: Option<(Vec<u8>, Vec<u8>)>,

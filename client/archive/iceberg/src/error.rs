@@ -2,13 +2,13 @@
 
 pub type Result<T> = std::result::Result<T, Error>;
 
-/// Each text is for a person, and has no secret.
+/// An error of a table, its storage or its catalog. Each message is meant for a person, and contains no secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The store or the catalog has failed, perhaps for a moment. The same call may be repeated, also a commit.
     #[error("{0}")]
     Unavailable(String),
-    /// Somebody has to change credentials or rights.
+    /// Access was denied. Somebody has to change the credentials or permissions.
     #[error("{0}")]
     Denied(String),
     /// A file does not exist.

@@ -4,20 +4,22 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The table has every record below these offsets once, except those of `lost`, and no other.
+/// How far a topic is archived. The table has every record below these offsets exactly once, except those in `lost`,
+/// and no other record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offsets {
-    /// Empty if the cluster has no topic ids.
+    /// The id of the archived topic, or empty if the cluster has no topic ids.
     pub topic_id: String,
-    /// By partition.
+    /// The next position to archive in each partition.
     pub next: BTreeMap<i32, Position>,
-    /// The oldest first.
+    /// The offset ranges that could not be archived, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<LostRange>,
     /// Whether the table also has rows of a truncated or replaced log, so that an offset may be there twice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub repeats: bool,
-    /// Of the partitions that were read last, the oldest first.
+    /// One checksummed record from each of the most recently read partitions, the oldest first. They show whether the
+    /// topic still has the same log.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witnesses: Vec<Witness>,
 }
@@ -37,7 +39,7 @@ pub struct Witness {
 #[serde(from = "(i64, i32)", into = "(i64, i32)")]
 pub struct Position {
     pub offset: i64,
-    /// The leader epoch of the record before it, or -1.
+    /// The leader epoch of the record before this position, or -1.
     pub epoch: i32,
 }
 

@@ -70,7 +70,7 @@ impl Schema {
         json!({"type": "struct", "schema-id": self.id, "fields": fields_to_json(&self.fields)})
     }
 
-    /// Returns `None` for what is no schema of format version 2.
+    /// Parses an Iceberg schema. Returns `None` if the JSON is not a schema of format version 2.
     pub fn from_json(json: &Value) -> Option<Self> {
         Some(Self { id: id_of(&json["schema-id"])?, fields: fields_from_json(json)? })
     }

@@ -16,11 +16,12 @@ use tokio::time::{Instant, timeout};
 use crate::error::Result;
 use crate::reader::Source;
 
-/// After this time, another archiver takes over from a dead one.
+/// The group's session timeout, after which another archiver takes over from a dead one.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// A member has no partitions for a moment after it has joined, too.
+/// How long an archiver must be without partition 0 before it counts as a standby. Every member is briefly without
+/// partitions after it joins.
 const STANDBY_DELAY: Duration = Duration::from_secs(2);
 /// How long the group may delay the end of the archiver.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -36,15 +37,16 @@ struct Task {
     source: Source,
     name: String,
     member: Option<Consumer>,
-    /// Since when the group has this member, and has not given it partition 0.
+    /// Since when this archiver has been a member of the group without being assigned partition 0.
     passed_over_since: Option<Instant>,
-    /// The offsets that the group has.
+    /// The offsets of the last commit to the group, which is not repeated while they stay the same.
     shown: Option<Offsets>,
     has_warned: bool,
 }
 
 impl Group {
-    /// An archiver that does not join always works, and shows its lag only while the group has no members.
+    /// Starts the task that talks to the consumer group. Without `joins`, the archiver never becomes a standby, and can
+    /// commit offsets, which show its lag, only while the group has no members.
     pub(super) async fn start(source: &Source, name: String, joins: bool) -> Result<Self> {
         let member = if joins { Some(join(source, &name).await?) } else { None };
         let task =
@@ -55,7 +57,8 @@ impl Group {
         Ok(Self { offsets, is_standby, task })
     }
 
-    /// Whether the group has chosen another archiver. Until it has chosen, this one works: the group waits for a killed member.
+    /// Whether the group has chosen another archiver as the active one. Until it has chosen, this one keeps working,
+    /// because the rebalance may be waiting for a killed member.
     pub(super) fn is_standby(&self) -> bool {
         self.is_standby.load(Ordering::Relaxed)
     }
@@ -132,7 +135,7 @@ impl Task {
         self.shown = Some(offsets);
     }
 
-    /// Commits as a member, or else as an administrator.
+    /// Commits offsets to the group: as a member if the archiver has joined it, and otherwise through the admin API.
     async fn commit(&mut self, offsets: &Offsets) -> highwater_client::Result<()> {
         let topic = &self.source.topic;
         let next = offsets.next.iter().map(|(partition, position)| (*partition, position.offset));

@@ -39,7 +39,8 @@ impl Archiver<'_> {
         }
     }
 
-    /// A commit rewrites every manifest that has one of its files, so many merges share one.
+    /// Merges the table's small data files. Many merges share one commit, because a commit rewrites every manifest that
+    /// lists one of its files.
     async fn merge_small_files(&mut self) -> Result<()> {
         let mut result = Ok(());
         let mut replacement = Replacement::default();
@@ -67,7 +68,7 @@ impl Archiver<'_> {
         }
     }
 
-    /// Rule 3: the new files stay even if the commit fails.
+    /// Commits merged files in place of their inputs. The new files are not deleted even if the commit fails (rule 3).
     async fn commit_merges(&mut self, Replacement { old, new, .. }: &Replacement) -> Result<()> {
         if self.table.replace(old, new).await? == Outcome::Committed {
             let read = old.iter().map(|merge| merge.files.len()).sum();
@@ -82,11 +83,12 @@ impl Archiver<'_> {
 struct Replacement {
     old: Vec<Merge>,
     new: Vec<DataFile>,
-    /// Of the new files.
+    /// The total size of the new files.
     bytes: u64,
 }
 
-/// Returns a new file with the rows of a merge, and takes the files out of it that it cannot merge.
+/// Writes the rows of a merge's files to one new file, and removes from `merge` the files that cannot be merged.
+/// Returns `None` if fewer than two remain.
 async fn rewrite(merge: &mut Merge, schema: &Schema, store: &Files) -> Result<Option<DataFile>> {
     let mut merger = Merger::new(schema).map_err(Error::Invalid)?;
     for file in std::mem::take(&mut merge.files) {

@@ -26,11 +26,11 @@ use crate::error::{Error, Result};
 use crate::reader::{Decisions, Ends, Gap, Reader, Source, Step};
 
 const TABLE: &str = "the table";
-/// How often to do what takes time for each partition.
+/// The interval for periodic work whose cost grows with the number of partitions.
 const TICK: Duration = Duration::from_millis(50);
-/// Without new records, it still looks at the table, which somebody may have rolled back.
+/// How often an idle archiver reloads the table, which somebody may have rolled back.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(60);
-/// The least time for which records wait before a standby takes the chosen archiver for stuck.
+/// The minimum time for which records must stay unarchived before a standby considers the active archiver stuck.
 const STUCK_TIME: Duration = Duration::from_secs(10);
 const STANDBY_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -38,9 +38,9 @@ const STANDBY_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 pub struct Options {
     /// The time between two commits.
     pub every: Duration,
-    /// With so many bytes of Parquet, it commits earlier.
+    /// The size of pending Parquet data that triggers a commit before the interval is over.
     pub commit_bytes: u64,
-    /// Ends at the present end of the topic.
+    /// Whether the archiver stops at the current end of the topic, instead of following it.
     pub exits: bool,
     pub decisions: Decisions,
     /// Merges files and expires snapshots.
@@ -51,13 +51,13 @@ pub struct Options {
 /// What an archiver has done.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// It has read so many more records, and about so many are left.
+    /// The archiver has read more records. It reports how many, and an estimate of how many are left.
     Read {
         records: u64,
         left: u64,
     },
     Committed(Commit),
-    /// It has replaced files.
+    /// The archiver has merged small files into larger ones.
     Merged {
         read: usize,
         written: usize,
@@ -75,7 +75,7 @@ pub enum Event {
 pub struct Commit {
     pub snapshot_id: Option<i64>,
     pub records: u64,
-    /// Those of the records that have `kafka_error`.
+    /// The number of committed records that have a `kafka_error`.
     pub misfits: u64,
     pub files: usize,
     pub bytes: u64,
@@ -115,9 +115,10 @@ struct Archiver<'a> {
     stop: watch::Receiver<bool>,
     report: &'a dyn Fn(Event),
     group: Group,
-    /// The ends at the start. Once they are reached, it commits without waiting for its interval.
+    /// The topic's end offsets when the archiver started. Once they are reached, it commits without waiting for its
+    /// interval.
     backlog: Option<Ends>,
-    /// Whether it works in the place of the chosen archiver, until that commits again.
+    /// Whether this standby is working in place of a stuck active archiver, until that one commits again.
     is_substitute: bool,
 }
 
@@ -126,7 +127,7 @@ enum Pause {
     Due,
     /// The end is reached, or the archiver is asked to stop.
     Finished,
-    /// The reader has failed. What it has returned until then is right.
+    /// The reader has failed. The records that it returned before are valid.
     Failed(Error),
     Overtaken,
     Standby,
@@ -211,7 +212,7 @@ impl Archiver<'_> {
         }
     }
 
-    /// Reads records and stores the files that get full, until it is time for something else.
+    /// Reads records and uploads the files that fill up, until the archiver has to commit or pause.
     async fn collect(&mut self, reader: &mut Reader, pending: &mut Pending, from: Option<&Offsets>) -> Result<Pause> {
         let started = Instant::now();
         let mut ticked = Instant::now();
@@ -290,7 +291,8 @@ impl Archiver<'_> {
     }
 }
 
-/// Completes with the topic's ends once the table has lacked records for this time, and has got none.
+/// Waits until the active archiver appears stuck: the table has been behind the topic for `time`, and its offsets have
+/// not moved. Returns the topic's end offsets.
 async fn stuck(source: &Source, table: &mut Table, time: Duration) -> Ends {
     let mut behind_at = None;
     loop {

@@ -16,7 +16,8 @@ use crate::limits::{COMMIT_FILES, UPLOAD_BYTES, UPLOADS};
 use crate::reader::Source;
 use crate::retry::RetryPolicy;
 
-/// No snapshot names its files yet, so dropping it changes nothing in the table.
+/// The records and files collected for the next commit. No snapshot refers to the files yet, so dropping this leaves
+/// the table unchanged.
 pub(super) struct Pending {
     writer: Writer,
     /// The table's schema that the writer may have widened.
@@ -113,7 +114,7 @@ impl Pending {
         Ok(Outcome::Committed)
     }
 
-    /// Writes files side by side, and leaves those that have failed.
+    /// Uploads the files in `left` concurrently. Those that fail stay in `left`, for a retry.
     async fn upload(&mut self, left: &mut Vec<&ParquetFile>, store: &Files) -> highwater_iceberg::Result<()> {
         self.first_upload.get_or_insert_with(Instant::now);
         let files = std::mem::take(left);

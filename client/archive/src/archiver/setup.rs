@@ -13,7 +13,7 @@ const TOPIC_PROPERTY: &str = "highwater.topic";
 /// The property with the hosts of the registry, if the user has named one. Another one has other schemas under the same ids.
 const REGISTRY_PROPERTY: &str = "highwater.registry";
 
-/// Creates a table. If another archiver was faster, returns that one's.
+/// Creates a table. If another archiver has created it first, returns that table.
 pub async fn create_table(
     address: &TableAddress,
     topic: &str,
@@ -81,7 +81,8 @@ pub async fn prepare_table(
     }
 }
 
-/// A table that has continued with a topic of another name knows that one by its id.
+/// Fails if the table was created for a topic with another name. A table that has already continued with this topic
+/// recognizes it by its id, and passes.
 fn check_topic(table: &Table, topic: &Topic) -> Result<()> {
     let has_id = table.offsets().is_some_and(|offsets| !topic.id.is_nil() && offsets.topic_id == id_of(topic));
     match first_topic(table) {

@@ -14,7 +14,8 @@ use crate::reader::{Ends, Source};
 pub(crate) const MISSED_TOMBSTONES: &str = "highwater.missed-tombstones";
 
 impl Archiver<'_> {
-    /// Notes a doubt in the table if offsets had no record, and the archiver was behind for longer than tombstones stay.
+    /// Records in a table property that tombstones may have been missed, if some offsets had no record and the archiver
+    /// was behind for longer than the topic retains tombstones.
     pub(super) async fn note_missed_tombstones(
         &mut self,
         from: &Offsets,
@@ -38,8 +39,8 @@ pub(super) fn snapshot_time(table: &Table) -> Option<SystemTime> {
     SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(table.snapshot_ms()?.try_into().ok()?))
 }
 
-/// Warns if a compacted topic has new records, and the table is older than the time for which it keeps tombstones. The records
-/// cannot tell: those that compaction leaves may all be young.
+/// Warns if a compacted topic has new records, and the table's last commit is older than the topic's tombstone
+/// retention. The records' timestamps cannot reveal this, because those that survive compaction may all be recent.
 pub async fn warn_about_tombstones(source: &Source, table: &Table, ends: &Ends) {
     let Some(age) = age(table, ends) else { return };
     if let Some(retention) = tombstone_retention(source).await
@@ -55,7 +56,8 @@ pub async fn warn_about_tombstones(source: &Source, table: &Table, ends: &Ends) 
     }
 }
 
-/// A table that begins now has no older value that a tombstone could delete.
+/// Returns the time since the table's last commit, if the topic has newer records. Returns `None` for a new table,
+/// which has no older value that a missed tombstone could delete.
 fn age(table: &Table, ends: &Ends) -> Option<Duration> {
     if ends.left_after(table.offsets()?) == 0 {
         return None;
@@ -63,7 +65,8 @@ fn age(table: &Table, ends: &Ends) -> Option<Duration> {
     snapshot_time(table)?.elapsed().ok()
 }
 
-/// Returns `None` if the topic is not compacted, or if this user may not read its settings.
+/// Returns how long the topic retains tombstones, or `None` if it is not compacted or this user may not read its
+/// settings.
 pub async fn tombstone_retention(source: &Source) -> Option<Duration> {
     let topic = ConfigResource::Topic(source.topic.clone());
     let settings = source.client.admin().describe_configs(&topic, None, false).await.ok()?;

@@ -11,7 +11,8 @@ use parquet::schema::types::SchemaDescriptor;
 
 use crate::rows::leaves::{Leaf, Leaves};
 
-/// A batch ends with the row that takes it beyond one of these. A page ends only after a batch.
+/// A write batch ends with the row that takes it beyond this number of cells, or beyond `BATCH_BYTES`. A Parquet page
+/// can end only between batches.
 const BATCH_CELLS: usize = 4_096;
 const BATCH_BYTES: i64 = 512 << 10;
 

@@ -71,7 +71,7 @@ fn repetition(field: &Field) -> Repetition {
     if field.is_required { Repetition::REQUIRED } else { Repetition::OPTIONAL }
 }
 
-/// The middle one of the three levels of a list or map.
+/// Builds the repeated group that is the middle level of Parquet's three-level encoding of a list or map.
 fn repeated(name: &str, fields: &[&Field]) -> Result<Vec<TypePtr>> {
     let fields = parquet_types(fields.iter().copied())?;
     let group =

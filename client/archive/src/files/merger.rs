@@ -11,7 +11,7 @@ use super::{chunk, layout};
 use crate::limits;
 use crate::rows::leaves::Leaves;
 
-/// The caller limits the size of the file, by what it adds.
+/// Merges Parquet files into one. It has no size limit of its own: the caller limits how much it adds.
 pub struct Merger {
     file: OpenFile,
     /// The rows of small row groups, until they fill one.
@@ -20,16 +20,17 @@ pub struct Merger {
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
-    /// The merger has nothing of it, and may go on.
+    /// The file cannot be merged, because another program wrote it or its columns differ too much. Nothing of it was
+    /// added, so the merger can still be used.
     #[error("another program wrote the file, or its columns differ too much")]
     Foreign,
-    /// The merger has a part of it, and has to be dropped.
+    /// The file is damaged. A part of it was already added, so the merger must be dropped.
     #[error("the file is damaged: {0}")]
     Damaged(String),
 }
 
 impl Merger {
-    /// Fails if Parquet cannot hold a column.
+    /// Creates a merger for files with this schema. Fails if Parquet cannot represent one of its columns.
     pub fn new(schema: &Schema) -> Result<Self, String> {
         let layout = layout::parquet_schema(schema).map_err(|error| error.to_string())?;
         Ok(Self { file: OpenFile::new(&layout, true), leaves: chunk::empty_leaves(&layout) })

@@ -16,16 +16,17 @@ use crate::rows::leaves::Leaves;
 use crate::rows::{VALUE_COLUMN, kafka};
 
 pub(super) const CREATED_BY: &str = "highwater version ";
-/// About what the writer keeps of each column of each row group.
+/// The approximate memory that the Parquet writer keeps for each column of each row group.
 const CHUNK_METADATA_BYTES: usize = 1_000;
-/// A column of values that rarely repeat gives up its dictionary here.
+/// The maximum size of a column's dictionary. A column whose values rarely repeat stops using dictionary encoding at
+/// this size.
 const DICTIONARY_BYTES: usize = 256 << 10;
 const IN_MEMORY: &str = "writing to memory does not fail";
 
 #[derive(Clone, Debug)]
 pub struct ParquetFile {
     pub bytes: Bytes,
-    /// Counted from 1970-01-01. `None` for rows without a timestamp.
+    /// The day of the file's rows, counted from 1970-01-01, or `None` for rows without a timestamp.
     pub day: Option<i32>,
     pub records: u64,
     /// The rows that have a `kafka_error`.
@@ -36,7 +37,7 @@ pub struct ParquetFile {
 pub(super) struct OpenFile(SerializedFileWriter<Vec<u8>>);
 
 impl ParquetFile {
-    /// Returns what a table notes of the file, once it is stored there.
+    /// Returns the table's manifest data for this file, once it is stored at `location`.
     pub fn data_file(&self, location: String) -> DataFile {
         let bytes = self.bytes.len() as u64;
         let columns = self.columns.clone();
@@ -103,7 +104,7 @@ impl OpenFile {
         ParquetFile { bytes, day, records, errors, columns }
     }
 
-    /// Only integers get bounds.
+    /// Returns the Iceberg metrics of a top-level column. Only integer columns get lower and upper bounds.
     fn metrics(&self, name: &str) -> Option<ColumnMetrics> {
         let index = self.schema().columns().iter().position(|column| column.path().parts() == [name])?;
         let field_id = self.schema().column(index).self_type().get_basic_info().id();

@@ -19,9 +19,9 @@ pub(super) struct Staged {
     /// The older records, in compressed blocks.
     blocks: Vec<Box<[u8]>>,
     newest: Vec<u8>,
-    /// Of all records, without compression.
+    /// The uncompressed size of all staged records.
     pub bytes: usize,
-    /// Of the blocks.
+    /// The total size of the compressed blocks.
     pub compressed_bytes: usize,
 }
 
@@ -30,7 +30,7 @@ impl Staged {
         self.newest.len()
     }
 
-    /// Returns the bytes that it takes.
+    /// Stages a record, and returns the number of bytes that it takes before compression.
     pub(super) fn push(&mut self, record: &Record<'_>, admission: Admission<'_>) -> usize {
         let start = self.newest.len();
         let out = &mut self.newest;

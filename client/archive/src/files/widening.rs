@@ -8,16 +8,19 @@ use parquet::schema::types::{SchemaDescriptor, Type};
 use super::chunk;
 use crate::rows::leaves::{Leaf, Leaves};
 
-/// Where each leaf of the later schema comes from.
+/// The mapping from a Parquet file's schema to a later, wider schema: for each leaf column of the later schema, where
+/// its values come from.
 pub(super) struct Widening(Vec<Origin>);
 
-/// Each has the index of a leaf of the file.
+/// Where a leaf column of the later schema gets its values. Each variant has the index of a leaf column of the file.
 enum Origin {
-    /// In memory, an int is a long already, and a float a double.
+    /// The values are copied unchanged. That includes an int widened to a long and a float to a double, which have the
+    /// same form in memory.
     Same(usize),
-    /// A decimal that now takes so many bytes.
+    /// A decimal whose wider type is stored in `length` bytes.
     Decimal { leaf: usize, length: usize },
-    /// A new field is null wherever its parent is there, which another leaf of that parent tells. These are the parent's levels.
+    /// A new field, which is null wherever its parent is present. `leaf` is another leaf of that parent, which shows
+    /// where that is, and `definition` and `repetition` are the parent's levels.
     New { leaf: usize, definition: i16, repetition: i16 },
 }
 
@@ -26,13 +29,14 @@ type Path = Vec<PathField>;
 
 #[derive(Clone, Copy, PartialEq)]
 struct PathField {
-    /// The middle level of a list has none.
+    /// The Iceberg field id, or `None` for the middle level of a list.
     id: Option<i32>,
     repetition: Repetition,
 }
 
 impl Widening {
-    /// Returns `None` after a change that an archiver does not make, such as that of a required field.
+    /// Computes the mapping from a file's schema to a later one. Returns `None` if they differ in a way that an
+    /// archiver does not cause, such as by a change to a required field.
     pub(super) fn between(file: &SchemaDescriptor, later: &SchemaDescriptor) -> Option<Self> {
         let known = paths(file.root_schema());
         let mut origins = Vec::new();

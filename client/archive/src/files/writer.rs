@@ -24,20 +24,21 @@ const STAGING_LEVEL: i32 = 1;
 /// In a file with fewer rows, dictionaries cost much time and save little.
 const DICTIONARY_ROWS: usize = 2_000;
 
-/// After each [`Writer::push`] and [`Writer::flush`], call [`Writer::take_file`] until it returns `None`. Each of these may compute
-/// for about a second.
+/// Converts records to Parquet files, with separate files for each day. After each [`Writer::push`] and
+/// [`Writer::flush`], call [`Writer::take_file`] until it returns `None`. Each of these calls may use the CPU for about
+/// a second.
 pub struct Writer {
     converter: Converter,
-    /// Of the converter's present schema, which all open files have.
+    /// The Parquet layout of the converter's current schema, which all open files use.
     layout: SchemaDescPtr,
-    /// Empty between two calls.
+    /// A reusable buffer for the columns of a row group. It is empty between calls.
     leaves: Leaves,
     days: BTreeMap<Option<i32>, Day>,
     splits_days: bool,
-    /// Of all `days`.
+    /// The size of the uncompressed records of all `days`.
     uncompressed_bytes: usize,
     compressed_bytes: usize,
-    /// These become files one by one, as the caller takes them.
+    /// The days whose records are due to be written. They become files one by one, as the caller takes them.
     due: VecDeque<(Option<i32>, Day)>,
     finished: VecDeque<ParquetFile>,
     pub(super) budget: Budget,
@@ -60,7 +61,7 @@ struct Day {
 }
 
 impl Writer {
-    /// Takes the table's schema. Fails if its columns do not go with the format.
+    /// Creates a writer for a table with this schema. Fails if the table's columns are incompatible with the format.
     pub fn new(format: &Format, schema: &Schema, last_field_id: i32) -> Result<Self, String> {
         let converter = Converter::new(format, schema, last_field_id)?;
         let layout = layout::parquet_schema(converter.schema())
@@ -112,7 +113,8 @@ impl Writer {
         &self.converter.drift
     }
 
-    /// Returns a writer [`Self::without_table`] whose types hold the values of all schemas so far, unless these types do.
+    /// Returns a new writer [`Self::without_table`] whose column types can hold the values of all record schemas seen
+    /// so far, or `None` if the current types already can.
     pub fn with_common_types(&self) -> Option<Self> {
         let mut drift = self.drift().clone();
         let mut schema = self.schema().clone();
@@ -198,7 +200,8 @@ impl Writer {
         OpenFile::new(&self.layout, false).finish(None).bytes
     }
 
-    /// A file has one schema. Records that wait get the new one.
+    /// Switches to the converter's new schema. Open files are finished, because a file has only one schema; staged
+    /// records will be written with the new one.
     fn change_layout(&mut self) {
         self.layout = layout::parquet_schema(self.converter.schema()).expect("Parquet holds each type that is added");
         self.leaves = chunk::empty_leaves(&self.layout);

@@ -21,7 +21,7 @@ pub struct Decisions {
 }
 
 impl Decisions {
-    /// Returns a gap that may be passed, and otherwise fails with it.
+    /// Returns the gap as `Ok` if the user accepts data loss, and otherwise as an error.
     fn accept_loss(self, gap: Gap) -> Result<Gap> {
         if self.accepts_loss { Ok(gap) } else { Err(Error::Gap(gap)) }
     }
@@ -39,9 +39,10 @@ pub enum IfReplaced {
 pub enum IfUnreadable {
     #[default]
     Fail,
-    /// Skips it with a warning.
+    /// Skips the unreadable batch with a warning.
     Skip,
-    /// For a sample, and for records that are read a second time.
+    /// Skips the unreadable batch without a warning. It is used for samples, and for records that are read a second
+    /// time.
     SkipSilently,
 }
 
@@ -58,15 +59,15 @@ pub(super) struct Log {
     pub(super) high_watermarks: BTreeMap<i32, i64>,
     /// Where the epoch of each position has ended, or -1 if the log has not reached it.
     epoch_ends: BTreeMap<i32, i64>,
-    /// The archived records at whose offsets the log has others.
+    /// The archived witness records at whose offsets the log now has different records.
     differing: Vec<Witness>,
 }
 
 /// The offsets that a log no longer has.
 struct Losses {
-    /// The table has them, and the log has lost them.
+    /// The offsets that the table has archived, but the log has since lost through truncation.
     truncated: Vec<LostRange>,
-    /// The log has deleted them before they were archived.
+    /// The offsets that were deleted from the log before they were archived.
     deleted: Vec<LostRange>,
 }
 
@@ -171,7 +172,9 @@ impl Log {
         Some(format!("its partition {partition} has not reached the leader epoch {epoch} of the archived records"))
     }
 
-    /// A truncation that the epochs show explains another record, and says exactly where the logs differ.
+    /// Describes the first witness record that differs from the log, as evidence that the topic was replaced. A
+    /// difference is ignored if the leader epochs show a truncation, which explains it and locates the divergence
+    /// exactly.
     fn other_record(&self, offsets: &Offsets) -> Option<String> {
         let is_same_topic = offsets.topic_id == id_of(&self.topic);
         for &Witness { partition, offset, .. } in &self.differing {

@@ -33,12 +33,12 @@ const CLUSTER: &str = "the cluster";
 const IDLE: Duration = Duration::from_millis(100);
 /// How often to look for new partitions, and whether the cluster answers.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(3);
-/// Records that have not arrived after so long a wait are an outage.
+/// How long the reader waits for records that the topic is known to have before it treats the delay as an outage.
 const STALL: Duration = Duration::from_secs(30);
 
 type Survey = highwater_client::Result<(Topic, Ends)>;
 
-/// What has happened.
+/// The result of one read from the topic.
 pub enum Step {
     Batch(ConsumerBatch),
     /// There are no records at the moment.
@@ -50,21 +50,23 @@ pub enum Step {
 pub struct Reader {
     source: Source,
     decisions: Decisions,
-    /// The consumer may be further, past markers and aborted records.
+    /// The offsets after the batches returned so far. The consumer's position may be further, past transaction markers
+    /// and aborted records.
     offsets: Offsets,
     /// The partitions that have not reached their end, if there is one.
     unfinished: Option<Ends>,
     consumer: Option<Consumer>,
     surveys: mpsc::Receiver<Survey>,
-    /// Of the last survey.
+    /// The topic's end offsets, as of the last periodic check.
     ends: Ends,
-    /// How long it has waited for a batch.
+    /// How long the reader has been waiting for a batch.
     waited: Duration,
     outage: Outage,
 }
 
 impl Reader {
-    /// Begins at `from` or at the log start. Without `ends`, it follows the topic. A batch may reach beyond its end.
+    /// Opens a reader at `from`, or else at the log start. It stops at `ends`, although a batch may reach beyond them;
+    /// without `ends`, it follows the topic.
     pub async fn open(
         source: &Source,
         from: Option<Offsets>,
@@ -236,7 +238,8 @@ impl Reader {
         self.consumer = None;
     }
 
-    /// Whether a batch continues the one before it. A fetch checks that itself from Kafka 2.7 on, and topics have ids from 2.8 on.
+    /// Whether a batch continues the previous one, with no log truncation in between. Only clusters without topic ids
+    /// (before Kafka 2.8) are checked, because from Kafka 2.7 on a fetch detects truncation itself.
     async fn follows(&mut self, batch: &ConsumerBatch) -> Result<bool> {
         let partition = batch.partition();
         let position = self.offsets.next[&partition];
@@ -264,7 +267,8 @@ impl Reader {
         Ok(())
     }
 
-    /// The consumer retries silently, so only a survey shows that the cluster is unavailable.
+    /// Handles the result of a periodic check of the topic's metadata and end offsets. The consumer retries silently,
+    /// so only this check shows that the cluster is unavailable.
     fn handle_survey(&mut self, survey: Survey) -> Result<()> {
         let (topic, ends) = match survey {
             Err(error) if error.is_retriable() => {

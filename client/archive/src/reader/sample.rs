@@ -11,9 +11,11 @@ use crate::files::{Writer, last_texts};
 use crate::limits::{PROPOSAL_BYTES, SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
 use crate::rows::{Format, Proposal, kafka};
 
-/// With fewer values, as after many deletions, a sample reaches further back.
+/// The minimum number of non-null values in a sample. With fewer, as after many tombstones, the sample reaches further
+/// back.
 const ENOUGH_VALUES: usize = SAMPLE_RECORDS / 2;
-/// A sample leaves out unreadable batches: the command may never have to read them.
+/// The gap handling for reading a sample. Unreadable batches are skipped silently, because the command may never have
+/// to read them.
 const SAMPLING: Decisions =
     Decisions { accepts_loss: false, if_replaced: None, if_unreadable: IfUnreadable::SkipSilently };
 
@@ -27,7 +29,7 @@ pub struct Sample {
 /// What a new table would make of a sample.
 pub struct Preview {
     pub schema: Schema,
-    /// The records that are no tombstones, and those that do not fit.
+    /// The number of sampled records that are not tombstones. `misfits` counts those that do not fit the columns.
     pub values: u64,
     pub misfits: u64,
     pub first_error: Option<String>,

@@ -24,7 +24,7 @@ type Lookup = std::result::Result<Arc<highwater_schema::Schema>, String>;
 pub struct Source {
     pub client: Client,
     pub topic: String,
-    /// Only for the format `schema`.
+    /// The codec that looks up schemas. It is set only for the format `schema`.
     pub codec: Option<Codec>,
     pub retry: RetryPolicy,
 }
@@ -67,7 +67,8 @@ impl Source {
         Ok(starts.values().any(|start| *start > 0))
     }
 
-    /// Returns why the registry seems to be another one than the producers': it has none of the newest records' schemas.
+    /// Checks that the registry knows at least one schema of the topic's newest records. If it knows none, it is
+    /// probably not the producers' registry, and this returns a lookup error as the reason.
     pub async fn registry_warning(&self) -> Result<Option<String>> {
         let Some(codec) = &self.codec else { return Ok(None) };
         let sample = self.sample().await?;
@@ -143,7 +144,8 @@ impl Source {
         self.retry.run("the schema registry", attempt).await
     }
 
-    /// A registry that does not answer says nothing about the record, so this waits for it.
+    /// Fetches a record's schema. It retries while the registry is unavailable, because an outage does not mean that
+    /// the record is invalid.
     async fn look_up(&self, codec: &Codec, id: SchemaId) -> Result<Lookup> {
         let attempt = async || match codec.schema(id).await {
             Err(error) if error.is_about_record() => Ok(Err(error.to_string())),
@@ -152,7 +154,8 @@ impl Source {
         self.retry.run("the schema registry", attempt).await
     }
 
-    /// A binary key may only seem to name a schema, and then one that is missing or that of another user.
+    /// Fetches the schema that a record's key seems to name. Returns `None` if that is missing or not accessible,
+    /// because a binary key may only happen to look like a schema id.
     async fn look_up_key(
         &self,
         codec: &Codec,

@@ -12,7 +12,8 @@ use super::{IDLE, NO_EPOCH, STALL, Source, fetch};
 use crate::error::Result;
 use crate::limits::WITNESSES;
 
-/// Makes the first record of a batch the witness of its partition.
+/// Makes the first record of a batch the witness of its partition: the record whose checksum later shows whether the
+/// topic still has the same log.
 pub(super) fn note(witnesses: &mut Vec<Witness>, batch: &ConsumerBatch) {
     let Some(new) = witness_of(batch) else { return };
     witnesses.retain(|old| old.partition != new.partition);
@@ -20,7 +21,8 @@ pub(super) fn note(witnesses: &mut Vec<Witness>, batch: &ConsumerBatch) {
     witnesses.drain(..witnesses.len().saturating_sub(WITNESSES));
 }
 
-/// Reads the records at the witnesses' offsets, and returns those witnesses that differ. One that the log lacks tells nothing.
+/// Reads the records at the witnesses' offsets, and returns the witnesses that differ from them. A witness whose record
+/// the log no longer has proves nothing, and is not returned.
 pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Witness>) -> Result<Vec<Witness>> {
     let positions: Vec<_> = witnesses.iter().map(|witness| (witness.partition, witness.offset, NO_EPOCH)).collect();
     let mut consumer = Consumer::exactly_from(&source.client, (&topic.name, topic.id), &positions, fetch());

@@ -10,7 +10,7 @@ use super::json::{Json, Kind};
 use super::scalar::{self, EPOCH, Scalar};
 use super::{meanings, number};
 
-/// From a field of a schema to its column, if neither is nested.
+/// Converts the values of a schema's field to a column of a different type. Neither may be a nested type.
 pub(super) struct Cast {
     outline: Outline,
     own_type: Type,
@@ -24,7 +24,8 @@ impl Cast {
         Some(Self { outline: outline.clone(), own_type, column: column.clone() })
     }
 
-    /// Like [`scalar::convert`]. It notes in `drift` which type the value asks for.
+    /// Converts a value to the column's type, with a result like that of [`scalar::convert`]. Records in `drift` which
+    /// column type the value would need.
     pub(super) fn convert(&self, json: Json<'_>, drift: &mut Drift) -> Option<(Scalar<'static>, bool)> {
         let text = self.text(json)?;
         if let Outline::Annotated(_, Meaning::Decimal { scale: None }) = self.outline {

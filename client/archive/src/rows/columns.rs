@@ -22,7 +22,7 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    /// Returns the columns with room for these fields, as far as their types allow.
+    /// Returns a copy of the columns, with columns added or widened to hold these fields as far as their types allow.
     pub(super) fn widened(&self, wanted: &[(String, Outline)]) -> Result<Self, String> {
         let mut wider = self.clone();
         widen_struct(&mut wider.schema.fields, wanted, true, &mut wider.last_field_id);
@@ -85,7 +85,7 @@ pub(super) fn make_storable(outline: &mut Outline) {
     }
 }
 
-/// Whether a column of this type gets it as JSON text, or as a list or map of that.
+/// Whether a column of the type `kind` stores values of this outline as JSON text, or as a list or map of JSON text.
 pub(super) fn ends_in_json(outline: &Outline, kind: &Type) -> bool {
     match (as_stored(outline, kind), kind) {
         (Outline::List(inner), Type::List(field)) | (Outline::Map(_, inner), Type::Map { value: field, .. }) => {
@@ -95,7 +95,7 @@ pub(super) fn ends_in_json(outline: &Outline, kind: &Type) -> bool {
     }
 }
 
-/// Drops the meaning of an outline for a column that was created without it.
+/// Returns an outline without its logical type if the column, of the type `kind`, was created without that.
 pub(super) fn as_stored<'a>(outline: &'a Outline, kind: &Type) -> &'a Outline {
     match outline {
         // Its base64 may look like a number.

@@ -43,7 +43,8 @@ fn decimal_meaning(part: &Value) -> Option<Meaning> {
     Meaning::of_connect_name(title).filter(|meaning| matches!(meaning, Meaning::Decimal { .. }))
 }
 
-/// The converter writes an optional type as a choice between null and that type.
+/// Unwraps an optional type in a JSON Schema, which Kafka Connect's converter writes as a `oneOf` of null and that
+/// type.
 fn without_null(part: &Value) -> &Value {
     match part["oneOf"].as_array().map(Vec::as_slice) {
         Some([null, other] | [other, null]) if null["type"] == "null" => other,

@@ -15,10 +15,10 @@ use super::leaves::{Leaves, with_leaves};
 use super::plan::{Plan, Row};
 use super::{DeclaredColumn, Drift, Format, Record, connect_decimals, names};
 
-/// About what a source costs for each column of the table, in its outline and its plan.
+/// The approximate memory that one record schema takes per table column, in its outline and its plan.
 const COLUMN_BYTES: usize = 500;
 
-/// Which of a converter's sources a record has.
+/// The index of a record's schema among the schemas that a converter has cached.
 pub(crate) type SourceIndex = u32;
 
 /// What [`Converter::admit`] and [`Converter::admit_key`] said of a record.
@@ -28,8 +28,8 @@ pub(crate) struct Admission<'a> {
     pub key: Option<SourceIndex>,
 }
 
-/// Converts records to rows, in two steps. [`Converter::admit`] makes room for a record in the table's schema.
-/// [`Converter::append`] may come much later.
+/// Converts records to rows, in two steps. [`Converter::admit`] widens the table's schema to fit a record.
+/// [`Converter::append`], which may come much later, writes the row.
 pub(crate) struct Converter {
     columns: Columns,
     /// How often the columns have changed.
@@ -37,10 +37,11 @@ pub(crate) struct Converter {
     pub drift: Drift,
     kafka: KafkaColumns,
     reading: Reading,
-    /// By schema, and in Protobuf by message.
+    /// The index in `sources` of each schema seen so far, or why it cannot be used. It is keyed by record part, schema
+    /// id and, for Protobuf, message name.
     indexes: HashMap<(Part, SchemaId, Option<String>), Result<SourceIndex, String>>,
     sources: Vec<SourceSchema>,
-    /// An estimate for those two.
+    /// The estimated memory of `indexes` and `sources`.
     pub sources_bytes: usize,
     decoded: Vec<u8>,
     tokens: Vec<Token>,
@@ -58,7 +59,7 @@ struct SourceSchema {
     schema: Arc<RecordSchema>,
     columns: Vec<DeclaredColumn>,
     has_fields: bool,
-    /// For the present columns of the table.
+    /// The cached plan for writing this schema's values to the table's current columns.
     plan: Option<Plan>,
 }
 
@@ -89,7 +90,8 @@ impl Converter {
         &self.columns.schema
     }
 
-    /// Returns the record's source, if its format has any, or why its value cannot be read.
+    /// Widens the table's schema to fit a record's value. Returns the index of the value's schema if the format uses
+    /// schemas, or the reason why the value cannot be read.
     pub(crate) fn admit(
         &mut self,
         record: &Record<'_>,
@@ -125,7 +127,8 @@ impl Converter {
         }
     }
 
-    /// Returns the source of a key, unless its bytes only seem to have this schema.
+    /// Widens the table's schema to fit a record's key, and returns the index of the key's schema. Returns `None` if
+    /// the key's bytes only seem to have this schema.
     pub(crate) fn admit_key(&mut self, record: &Record<'_>, schema: Arc<RecordSchema>) -> Option<SourceIndex> {
         let (_, payload) = record.split(Part::Key).ok()?;
         schema.validate(&payload).ok()?;
@@ -148,7 +151,8 @@ impl Converter {
         index
     }
 
-    /// No record that was admitted before may be appended afterwards.
+    /// Clears the cache of record schemas. This invalidates their indexes, so no record that was admitted before may be
+    /// appended afterwards.
     pub(crate) fn forget_sources(&mut self) {
         self.indexes.clear();
         self.sources.clear();
@@ -218,7 +222,8 @@ impl Converter {
         Ok(self.sources.len() as SourceIndex - 1)
     }
 
-    /// Returns whether the columns have all of the value.
+    /// Writes a value that has no schema to the row's JSON columns, if the format has any. Returns whether the columns
+    /// hold the value without loss.
     fn write_plain(&mut self, value: &[u8], row: &mut Row<'_>) -> Result<bool, String> {
         let Reading::Json { value_leaf, plan, .. } = &self.reading else { return Ok(false) };
         let text = value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value);
@@ -228,7 +233,8 @@ impl Converter {
         Ok(text.len() == value.len())
     }
 
-    /// Returns whether the columns have all of the value.
+    /// Decodes a key or value with the cached schema at `index`, and writes it to the row. Returns whether the columns
+    /// hold it without loss.
     fn write_decoded(&mut self, record: &Record<'_>, index: SourceIndex, row: &mut Row<'_>) -> Result<bool, String> {
         let source = &mut self.sources[index as usize];
         let (id, payload) = record.split(source.part)?;

@@ -33,7 +33,8 @@ const TYPES: [(&str, Outline, Option<i32>); 17] = [
     ("binary", Outline::Bytes, None),
 ];
 
-/// Its text is `name:type=/pointer`. The pointer is `/name` if it is left out. The name may be a JSON string.
+/// A column that holds one part of a JSON value. Its text form is `name:type=/pointer`, where the pointer defaults to
+/// `/name` and the name may be a JSON string.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredColumn {
     pub(super) name: String,
@@ -74,7 +75,7 @@ impl DeclaredColumn {
         pointer
     }
 
-    /// Returns its part of a record's value.
+    /// Returns the part of a record's value that this column's pointer selects.
     pub(super) fn find<'a>(&self, value: Json<'a>) -> Option<Json<'a>> {
         self.path.iter().try_fold(value, |json, key| json.member(key))
     }
@@ -179,7 +180,7 @@ fn parse_type(name: &str) -> Result<(Outline, Option<i32>), String> {
     }
 }
 
-/// As RFC 6901 defines it.
+/// Splits a JSON pointer (RFC 6901) into its keys and indexes.
 fn parse_pointer(pointer: &str) -> Result<Vec<String>, String> {
     let has_bad_escape = pointer.split('~').skip(1).any(|rest| !rest.starts_with(['0', '1']));
     if has_bad_escape || !(pointer.is_empty() || pointer.starts_with('/')) {

@@ -8,12 +8,13 @@ use highwater_schema::Outline;
 use super::cast::common_type;
 use super::names;
 
-/// It knows each field by its id.
+/// How the schemas of the records have differed from the table's columns. Fields are identified by their Iceberg field
+/// ids.
 #[derive(Clone, Default)]
 pub struct Drift {
     /// The types that would hold all values.
     wanted: BTreeMap<i32, Type>,
-    /// Whether the columns have those types, and so take the values of other types.
+    /// Whether the columns were already changed to the `wanted` types, and so accept values of other types.
     pub(super) has_common_types: bool,
     /// The fields to which a schema has given another type.
     pub retyped: BTreeSet<i32>,

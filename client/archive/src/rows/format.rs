@@ -9,7 +9,7 @@ use super::columns::Columns;
 use super::names::Names;
 use super::{DeclaredColumn, kafka};
 
-/// The whole value: as JSON text, or as what a schema without fields describes.
+/// The name of the column with the whole value: as JSON text, or as the single value of a schema without fields.
 pub(crate) const VALUE_COLUMN: &str = "value";
 const FORMAT_PROPERTY: &str = "highwater.format";
 const COLUMNS_PROPERTY: &str = "highwater.columns";
@@ -52,7 +52,7 @@ impl Format {
         properties
     }
 
-    /// Returns `None` for a table that is no archive.
+    /// Reads the format from a table's properties. Returns `None` for a table that is not an archive.
     pub fn from_properties(properties: &BTreeMap<String, String>) -> Result<Option<Self>, String> {
         let Some(name) = properties.get(FORMAT_PROPERTY) else { return Ok(None) };
         let format = match name.as_str() {

@@ -18,14 +18,14 @@ pub(crate) enum Kind {
     Object,
 }
 
-/// A key or a value. Those in an array or object follow it.
+/// One key or value in parsed JSON. The tokens of an array's or object's contents follow its own token.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Token {
     kind: Kind,
     has_escapes: bool,
     start: u32,
     end: u32,
-    /// This token and all within it.
+    /// The number of tokens that this value spans, including its own.
     count: u32,
 }
 
@@ -38,7 +38,8 @@ pub(crate) struct Json<'a> {
 }
 
 impl<'a> Json<'a> {
-    /// `tokens` is memory that the next call can use again. The error completes "the value …".
+    /// Parses and validates JSON text. `tokens` is a buffer that the next call can reuse. The error completes the
+    /// sentence "the value …".
     pub(crate) fn parse(bytes: &'a [u8], tokens: &'a mut Vec<Token>) -> Result<Self, String> {
         let text = str::from_utf8(bytes).map_err(|error| format!("is not UTF-8 at byte {}", error.valid_up_to()))?;
         if u32::try_from(text.len()).is_err() {
@@ -77,7 +78,7 @@ impl<'a> Json<'a> {
         Some(self.content()).filter(|text| is_number(text))
     }
 
-    /// Returns it as it is written.
+    /// Returns the value's JSON text as it is written.
     pub(crate) fn raw(self) -> &'a str {
         &self.text[self.tokens[0].start as usize..self.tokens[0].end as usize]
     }
@@ -228,7 +229,7 @@ impl Parser<'_> {
         if self.take_after_spaces(b':') { Ok(()) } else { Err(Mistake::Lacks("a colon")) }
     }
 
-    /// Returns whether it has escapes.
+    /// Scans a JSON string, and returns whether it contains escapes.
     fn string(&mut self) -> Result<bool, Mistake> {
         let mut has_escapes = false;
         self.position += 1;
@@ -290,7 +291,7 @@ impl Parser<'_> {
         if count == 0 { Err(Mistake::Lacks("a digit")) } else { Ok(()) }
     }
 
-    /// Skips spaces.
+    /// Skips whitespace, and returns the next byte without consuming it.
     fn peek(&mut self) -> Option<u8> {
         while let Some(b' ' | b'\t' | b'\r' | b'\n') = self.bytes.get(self.position) {
             self.position += 1;

@@ -13,20 +13,21 @@ pub(crate) const OFFSET: &str = "kafka_offset";
 pub(crate) const TIMESTAMP: &str = DAY_COLUMN;
 pub(crate) const VALUE: &str = "kafka_value";
 pub(crate) const ERROR: &str = "kafka_error";
-/// Only a table whose keys have a schema has it.
+/// The name of the column with the decoded key. Only a table whose keys have a schema has this column.
 pub(crate) const DECODED_KEY: &str = "kafka_key_decoded";
 const KEY: &str = "kafka_key";
 const HEADERS: &str = "kafka_headers";
 const TOMBSTONE: &str = "kafka_tombstone";
 pub(crate) const NAMES: [&str; 8] = [PARTITION, OFFSET, TIMESTAMP, KEY, HEADERS, TOMBSTONE, VALUE, ERROR];
-/// A header has two.
+/// The number of Parquet leaf columns for the `kafka_*` columns. `kafka_headers` has two, for key and value.
 pub(super) const LEAVES: usize = NAMES.len() + 1;
 
 /// The definition levels of an empty list of headers, and of a header with a null value.
 const NO_HEADERS: i16 = 1;
 const NULL_HEADER: i16 = 2;
 
-/// The first leaf of each column. Another program may have changed their order.
+/// The index of the first Parquet leaf of each `kafka_*` column. They are looked up because another program may have
+/// reordered the columns.
 pub(super) struct KafkaColumns([usize; NAMES.len()]);
 
 pub(super) fn fields() -> Vec<Field> {
@@ -44,7 +45,7 @@ pub(super) fn fields() -> Vec<Field> {
 }
 
 impl KafkaColumns {
-    /// Fails if the table has changed so that no record fits.
+    /// Finds the `kafka_*` columns in a table's schema. Fails if the table was changed so that no record fits.
     pub(super) fn find(table: &[Field]) -> Result<Self, String> {
         let required = table.iter().find(|field| field.is_required && !NAMES.contains(&field.name.as_str()));
         if let Some(Field { name, .. }) = required {
@@ -67,9 +68,9 @@ impl KafkaColumns {
         Ok(Self(leaves))
     }
 
-    /// `errors` are those of the value. `keeps_value` asks for `kafka_value` even without any.
-    ///
-    /// A column that gets nothing here, such as that of a missing key, becomes null in [`Leaves::finish_row`].
+    /// Writes a record's `kafka_*` columns. `errors` are the conversion errors of its value, and `keeps_value` writes
+    /// `kafka_value` even if there are none. A column that gets nothing here, such as that of a missing key, becomes
+    /// null in [`Leaves::finish_row`].
     pub(super) fn push(&self, record: &Record<'_>, mut errors: Vec<String>, keeps_value: bool, leaves: &mut Leaves) {
         let [partition, offset, timestamp, key, headers, tombstone, value, error] = self.0;
         leaves.push_number(partition, 0, record.partition.into());
@@ -100,10 +101,8 @@ impl KafkaColumns {
     }
 }
 
-/// Returns whether all keys are UTF-8.
-///
-/// It pushes its own nulls, which stand for an empty list or a header without a value. Those of [`Leaves::finish_row`]
-/// would make the whole list null.
+/// Writes a record's headers, and returns whether all their keys are UTF-8. It pushes its own nulls for an empty list
+/// or a header without a value, because those of [`Leaves::finish_row`] would make the whole list null.
 fn push_headers(record: &Record<'_>, leaf: usize, leaves: &mut Leaves) -> bool {
     if record.headers.is_empty() {
         leaves.push_nulls(leaf..leaf + 2, 0, NO_HEADERS);
@@ -134,7 +133,8 @@ fn joined(errors: &[String]) -> String {
     text
 }
 
-/// Ignores ids, which a catalog chooses, and comments.
+/// Whether two fields have the same name, type and nullability. It ignores comments, and field ids, which a catalog
+/// chooses.
 fn is_alike(field: &Field, other: &Field) -> bool {
     let has_same_type = match (&field.kind, &other.kind) {
         (Type::List(element), Type::List(other)) => is_alike(element, other),

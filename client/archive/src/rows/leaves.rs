@@ -10,9 +10,9 @@ use highwater_iceberg::{Field, Type};
 #[derive(Debug, Default)]
 pub(crate) struct Leaves {
     pub leaves: Vec<Leaf>,
-    /// The finished rows. Each leaf has these, and at most one more.
+    /// The number of finished rows. Each leaf has these rows, and at most one unfinished row.
     pub rows: usize,
-    /// These two also count what was taken back.
+    /// The number of cells pushed so far. Like `bytes`, it includes those that were rolled back.
     pub cells: usize,
     bytes: usize,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Leaf {
 }
 
 impl Leaves {
-    /// Takes the definition level of each leaf's values.
+    /// Creates empty leaf columns. `levels` has the definition level of a non-null value in each leaf.
     pub(crate) fn new(levels: impl Iterator<Item = i16>) -> Self {
         Self { leaves: levels.map(|defined| Leaf { defined, ..Leaf::default() }).collect(), ..Self::default() }
     }
@@ -59,7 +59,7 @@ impl Leaves {
         }
     }
 
-    /// Takes back what the leaves have of the unfinished row.
+    /// Rolls back what these leaves have of the unfinished row.
     pub(super) fn take_back(&mut self, leaves: Range<usize>) {
         for leaf in &mut self.leaves[leaves] {
             while leaf.rows > self.rows {
@@ -77,7 +77,7 @@ impl Leaves {
         }
     }
 
-    /// Each column that got nothing is null.
+    /// Finishes the current row. Each column that got no value becomes null.
     pub(super) fn finish_row(&mut self) {
         for leaf in 0..self.leaves.len() {
             if self.leaves[leaf].rows == self.rows {

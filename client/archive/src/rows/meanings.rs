@@ -69,7 +69,7 @@ pub(crate) fn decimal_text(json: Json<'_>, plain: &Outline, scale: Option<u32>) 
     }
 }
 
-/// The bytes are a big-endian number with a sign.
+/// Formats a base64-encoded decimal as text. Its bytes are the unscaled value, as a signed big-endian number.
 fn from_base64(text: &str, scale: i32) -> Option<String> {
     let bytes = STANDARD.decode(text).ok()?;
 

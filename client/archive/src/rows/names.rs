@@ -31,7 +31,8 @@ const JSON_NOTE: &str = "JSON text";
 #[derive(Default)]
 pub(super) struct Names {
     all: HashSet<String>,
-    /// Iceberg cannot tell a column `a.b` from the field `b` of a column `a`. These have each such `a`.
+    /// The names of the nested columns, used to avoid ambiguous names: Iceberg cannot distinguish a column `a.b` from
+    /// the field `b` of a column `a`. `before_dots` has the `a` of each name with a dot.
     nested: HashSet<String>,
     before_dots: HashSet<String>,
     /// Reserved names, which are never generated for another field.
@@ -39,7 +40,7 @@ pub(super) struct Names {
 }
 
 impl Names {
-    /// Returns those that no field can have at the top of a table.
+    /// Returns the names that are reserved at the top level of a table.
     pub(super) fn reserved() -> Self {
         let mut names = Self::default();
         names.all.extend(RESERVED.map(str::to_owned));
@@ -69,7 +70,7 @@ impl Names {
         self.kept_free.extend(names.map(|name| name.to_lowercase()));
     }
 
-    /// Takes the name, or else one like it.
+    /// Claims and returns the name `wanted` for a column, or a similar name if that one is not free.
     pub(super) fn choose(&mut self, wanted: &str, kind: &Type) -> String {
         let cut = &wanted[..wanted.floor_char_boundary(crate::limits::COLUMN_NAME_BYTES)];
         let name = if self.is_free(cut, kind) { cut.to_owned() } else { self.make_up(cut, kind) };

@@ -2,11 +2,12 @@
 
 use super::columns::DECIMAL_DIGITS;
 
-/// The digits that it takes to tell all doubles, and all floats, apart. A number with more has a precision that they lack.
+/// The number of significant digits needed to distinguish all doubles. A number with more digits is more precise than a
+/// double.
 const DOUBLE_DIGITS: usize = 17;
 const FLOAT_DIGITS: usize = 9;
 
-/// Returns the number × 10^`scale` without its fraction, and whether it had none.
+/// Returns the number × 10^`scale`, truncated to an integer, and whether that is exact.
 pub(super) fn scaled(text: &str, scale: i32) -> Option<(i128, bool)> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));

@@ -46,21 +46,21 @@ struct Node {
     /// The repetition level of its items, if it is a list or a map.
     repetition: i16,
     conversion: Conversion,
-    /// For a value that `conversion` rejects.
+    /// The fallback conversion for a value that `conversion` rejects.
     cast: Option<Box<Cast>>,
     /// The length of a decimal that is not stored as an integer.
     decimal_bytes: Option<usize>,
 }
 
 enum Conversion {
-    /// With the type of the column, which may be wider.
+    /// A scalar value, with its type in the records and the type of the column, which may be wider.
     Scalar(Outline, Type),
     /// See [`scalar::convert_epoch`].
     Epoch(i32),
     Struct(Keys, Vec<Node>),
     List(Box<Node>),
     Map(Box<[Node; 2]>),
-    /// Only null fits. It has the type of the column.
+    /// The records' type conflicts with the column's, so only null fits. The string names the column's type.
     Conflict(String),
 }
 
@@ -90,7 +90,8 @@ struct Levels {
 }
 
 impl Plan {
-    /// The table has a column for each that is wanted, but maybe of another type.
+    /// Builds the plan for writing the `wanted` columns. The table must have each of them, although its type may
+    /// differ.
     pub(super) fn new(table: &[Field], wanted: &[DeclaredColumn]) -> Self {
         let columns: HashMap<_, _> = with_leaves(table, 0)
             .filter_map(|(field, leaves)| Some((names::source(field, true)?, (field, leaves.start))))
@@ -226,7 +227,7 @@ impl Keys {
 }
 
 impl Node {
-    /// For a column or the field of a struct, whose comment tells whether it holds JSON.
+    /// Creates the node for a column or a struct's field, whose comment says whether it holds JSON.
     fn named(field: &Field, outline: Option<&Outline>, first_leaf: usize, levels: Levels) -> Self {
         let holds_json = names::holds_json(field);
         let outline = match (outline, holds_json) {
@@ -244,7 +245,7 @@ impl Node {
         node
     }
 
-    /// `outline` is the type that the records give it.
+    /// Creates the node that writes values to `field`. `outline` is the field's type in the records.
     fn new(field: &Field, outline: Option<&Outline>, first_leaf: usize, around: Levels) -> Self {
         let definition = around.definition + i16::from(!field.is_required);
         let field_levels = Levels { definition, repetition: around.repetition };
@@ -297,7 +298,8 @@ impl Node {
         }
     }
 
-    /// `repetition` is the level of its first cell in each leaf. After an error, the whole column has to be taken back.
+    /// Writes a JSON value to this node's leaves. `repetition` is the repetition level of its first cell in each leaf.
+    /// After an error, the caller must roll back the whole column.
     fn write(&self, member: Member<'_>, repetition: i16, row: &mut Row<'_>) -> Result<(), Misfit> {
         let json = match member {
             Member::Once(json) if json.kind() != Kind::Null => json,

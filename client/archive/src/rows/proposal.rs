@@ -26,7 +26,8 @@ const CANDIDATES: [(Kind, Outline); 7] = [
 /// Whole numbers with at most this many digits can grow a thousandfold, and still be exact as doubles.
 const SMALL_DIGITS: usize = 12;
 
-/// What some values have at each of their keys, also in inner objects. It ignores values that are no JSON objects.
+/// Statistics about the keys of sampled JSON values, including those of nested objects, from which columns are
+/// proposed. Values that are not JSON objects are ignored.
 #[derive(Default)]
 pub struct Proposal {
     root: Observed,
@@ -34,29 +35,29 @@ pub struct Proposal {
     tokens: Vec<Token>,
 }
 
-/// What the values have at one path, beside nulls.
+/// Statistics about the non-null values at one JSON path.
 #[derive(Default)]
 struct Observed {
-    /// Counts the paths in the order in which they first came.
+    /// The position of this path in the order in which the paths first appeared.
     rank: usize,
     values: usize,
     objects: usize,
-    /// Objects and arrays.
+    /// The number of values that are objects or arrays.
     nested: usize,
-    /// Without quotes.
+    /// The number of values that are unquoted numbers.
     numbers: usize,
     /// The numbers that a program may have printed for a double, and those such as `"NaN"`.
     doubles: usize,
     /// Counts the numbers, quoted or not, by their digits after the point.
     scales: BTreeMap<usize, usize>,
-    /// The most that they have before it.
+    /// The largest number of digits before the decimal point.
     whole_digits: usize,
     is_ruled_out: [bool; CANDIDATES.len()],
     inner: HashMap<String, Observed>,
 }
 
 impl Proposal {
-    /// Begins with these values.
+    /// Creates a proposal from a sample of values.
     pub fn of(values: &[&[u8]]) -> Self {
         let mut proposal = Self::default();
         values.iter().for_each(|value| proposal.add(value));
@@ -79,7 +80,8 @@ impl Proposal {
         self.columns(|_, observed| observed.outline())
     }
 
-    /// Returns the same columns for a table, whose types also have to hold later values.
+    /// Returns a column for each of the most frequent keys, with types that are wide enough for a table, which must
+    /// also hold later values.
     pub fn columns_with_headroom(&self) -> Vec<DeclaredColumn> {
         self.columns(|key, observed| observed.outline_with_headroom(key))
     }
@@ -156,7 +158,8 @@ impl Observed {
         }
     }
 
-    /// An object with very many keys is most likely a map, and stays one column.
+    /// Collects the paths that become columns, descending into nested objects. An object with very many keys is most
+    /// likely a map, and stays one column.
     fn collect<'a>(&'a self, path: &[String], leaves: &mut Vec<(Vec<String>, &'a Observed)>) {
         for (key, inner) in &self.inner {
             let path = [path, std::slice::from_ref(key)].concat();
@@ -205,7 +208,8 @@ impl Observed {
         }
     }
 
-    /// Iceberg cannot turn an integer into a fraction, or give a decimal more digits after its point.
+    /// Returns a column type that is wide enough for later values too. Iceberg cannot later turn an integer into a
+    /// fraction, or increase the scale of a decimal.
     fn outline_with_headroom(&self, key: &str) -> Outline {
         match self.outline() {
             exact if is_id(key) => exact,
@@ -219,7 +223,8 @@ impl Observed {
         }
     }
 
-    /// Strings alone count only if they look like prices, which a decimal prints as they are. Others may be ids or versions.
+    /// Returns a decimal type for the values, if they fit one. Values that are all strings qualify only if they look
+    /// like prices, which a decimal prints unchanged; other strings may be ids or versions.
     fn decimal(&self) -> Option<Outline> {
         let (&scale, &with_that_scale) = self.scales.last_key_value()?;
         let are_prices = scale >= 2 && with_that_scale == self.values;
@@ -236,7 +241,8 @@ fn is_id(key: &str) -> bool {
     last_word.eq_ignore_ascii_case("id") || key.ends_with("Id")
 }
 
-/// A proposal is shown on a terminal, and the names of three levels have to fit into one.
+/// Whether a JSON key can be part of a proposed column name. It must have no control characters, because a proposal is
+/// shown on a terminal, and be short enough that three nested keys fit into one name.
 fn is_printable(key: &str) -> bool {
     key.len() < limits::COLUMN_NAME_BYTES / limits::PROPOSED_LEVELS - 2 && !key.contains(char::is_control)
 }

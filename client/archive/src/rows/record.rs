@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use highwater_schema::frame::{self, Part, SchemaId};
 
-/// From the year 1 to 9999, which all readers can show.
+/// The range of valid timestamps in milliseconds: the years 1 to 9999, which all readers can show.
 pub(super) const TIMESTAMPS_MS: RangeInclusive<i64> = -62_135_596_800_000..=253_402_300_799_999;
 pub(super) const NO_TIMESTAMP: i64 = -1;
 pub(super) const DAY_MS: i64 = 86_400_000;

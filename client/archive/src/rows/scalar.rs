@@ -151,7 +151,8 @@ fn spelled_otherwise(text: &str) -> Option<SignedDuration> {
     since_epoch(&joined, &Outline::Timestamp)
 }
 
-/// Takes only `YYYY-MM-DD…`. The parser would also take an id such as `20260101`.
+/// Parses a date or time that begins with `YYYY-MM-DD`. Other forms are rejected first, because the parser would also
+/// accept an id such as `20260101`.
 fn pieces(text: &str) -> Option<Pieces<'_>> {
     if text.as_bytes().get(4) != Some(&b'-') {
         return None;

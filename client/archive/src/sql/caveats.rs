@@ -6,7 +6,7 @@ use crate::archiver::{MISSED_TOMBSTONES, stored_format};
 use crate::error::Result;
 use crate::rows::{DeclaredColumn, Format, kafka};
 
-/// Returns a warning for each doubt.
+/// Returns a warning for each reason why the table's rows may differ from the topic's records.
 pub async fn caveats(table: &Table) -> Result<Vec<String>> {
     let mut caveats = Vec::new();
     if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {

@@ -8,7 +8,8 @@ use highwater_schema::Outline;
 use super::script::{quoted_name, quoted_text};
 use crate::rows::{DeclaredColumn, kafka};
 
-/// These read `kafka_error`. An error that is not about the timestamp, a header or a column is about the whole value.
+/// DuckDB macros that detect from `kafka_error` that a cell lacks its value, and fail the query. An error that is not
+/// about the timestamp, a header or a column applies to the whole value.
 pub(super) const MACROS: &str = r"CREATE OR REPLACE TEMP MACRO highwater_is_misfit(cell, name, errors) AS CASE
   WHEN errors IS NULL THEN false
   WHEN contains(errors, 'column ' || name || ':') OR contains(errors, 'column ' || name || '.')
@@ -32,9 +33,10 @@ pub(super) struct Checks {
 /// A column of the format `json` that was added to a table, so that only `value` has its cells of older rows.
 struct LateColumn {
     name: String,
-    /// As a string of SQL.
+    /// The column's JSON pointer, as a SQL string literal.
     pointer: String,
-    /// Its cell, read from `value`, or null if that might differ from what the archiver writes.
+    /// The SQL expression that reads the cell from `value`. It yields null if the result might differ from what the
+    /// archiver writes.
     cell: String,
 }
 
@@ -64,7 +66,7 @@ impl Checks {
         !self.late.is_empty()
     }
 
-    /// Returns the rows of a query, with each cell either right or failing.
+    /// Wraps the SQL query `rows` so that reading a cell either yields its correct value or raises an error.
     pub(super) fn checked(&self, topic: &str, rows: &str) -> String {
         let filled = self
             .late

@@ -14,7 +14,7 @@ use crate::limits::{SAMPLE_BYTES, SAMPLE_EVENTS};
 use crate::reader::{Reader, Source, Step};
 use crate::rows::{DeclaredColumn, Format, Proposal, VALUE_COLUMN, kafka};
 
-/// An empty folder that is filled. The caller deletes it.
+/// A temporary folder, initially empty, that is filled with the files for a SQL query. The caller deletes it.
 #[derive(Default)]
 pub struct Folder {
     script: Script,
@@ -25,9 +25,9 @@ pub struct Folder {
     table_misfits: u64,
     late_columns: Vec<DeclaredColumn>,
     renames: Renames,
-    /// If the values choose the columns.
+    /// The statistics for proposing columns, if the columns are inferred from the values.
     proposal: Option<Proposal>,
-    /// If the values are JSON, and the query may ask for current rows.
+    /// The statistics about change events, if the values are JSON and the query may ask for current rows.
     events: Option<JsonEvents>,
     /// Whether the records are added again, after [`Folder::retype`].
     is_second_reading: bool,
@@ -45,7 +45,7 @@ pub enum FolderError {
 }
 
 impl Folder {
-    /// `path` is absolute.
+    /// Creates the state for filling the folder at the absolute `path` with the data of a topic.
     pub fn new(path: &str, topic: &str) -> Self {
         let script = Script { topic: topic.to_owned(), folder: path.to_owned(), ..Script::default() };
         Self { script, ..Self::default() }

@@ -5,8 +5,9 @@ use highwater_bucket::url::NAME_IN_ENDPOINT;
 use super::checks::{self, Checks};
 use super::current::{self, Changes};
 
-/// Offsets order the records of a partition, whatever their timestamps say. Only timestamps can compare partitions, in which a key
-/// may be after partitions were added.
+/// The SQL template for the latest record of each key. Within a partition, offsets order the records, whatever their
+/// timestamps say. A key may be in several partitions after partitions were added, and only timestamps can compare
+/// those.
 const LATEST: &str = "\
 SELECT * FROM (
     SELECT * FROM <topic> WHERE kafka_key IS NOT NULL
@@ -15,9 +16,9 @@ SELECT * FROM (
   QUALIFY row_number() OVER (PARTITION BY kafka_key ORDER BY kafka_timestamp DESC NULLS LAST, kafka_partition DESC) = 1
     AND NOT kafka_tombstone";
 
-/// What the name of the view ends with that has the current rows of a database's table.
+/// The name suffix of the view with the current rows of a database table.
 pub const CURRENT: &str = "_current";
-/// Has all columns, and no rows.
+/// The name of a Parquet file that has all columns and no rows.
 pub(super) const COLUMNS_FILE: &str = "columns.parquet";
 
 /// What the views read.
@@ -35,16 +36,16 @@ pub struct Script {
     pub(super) retyped: Vec<String>,
     /// The names and expressions of the columns that get values from the earlier names of their fields.
     pub(super) merged: Vec<(String, String)>,
-    /// If the records are change events.
+    /// The SQL expressions for the view of current rows, if the records are change events.
     pub(super) changes: Option<Changes>,
     pub(super) checks: Checks,
 }
 
 /// Where DuckDB finds a table in S3.
 pub struct Bucket {
-    /// What the variables with the keys begin with, such as `AWS`.
+    /// The prefix of the environment variables with the S3 credentials, such as `AWS`.
     pub variables: String,
-    /// Counts the tables in S3 of one query.
+    /// The index of this table among the query's tables in S3.
     pub index: usize,
     pub name: String,
     /// The key prefix of the table's files.
@@ -76,7 +77,8 @@ impl Script {
         self.changes.as_ref().map_or(&[], |changes| &changes.caveats)
     }
 
-    /// A union alone would round the decimals of the side with the larger scale.
+    /// Returns the select list for the table, which casts retyped columns to their types in the files. A union alone
+    /// would round the decimals of the side with the larger scale.
     fn table_columns(&self) -> String {
         if self.retyped.is_empty() {
             return "*".to_owned();

@@ -143,7 +143,8 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The text counts too, so that an ACL can be deleted whose host is no address.
+/// Whether an ACL has this host, either as the same text or as the same addresses. Comparing the text lets users delete
+/// an ACL whose host is not a valid address.
 fn has_host(acl: &Acl, host: &str) -> bool {
     acl.host == host || host.parse().is_ok_and(|host| acl.addresses() == Some(host))
 }

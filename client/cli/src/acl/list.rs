@@ -87,7 +87,8 @@ fn row(acl: &Acl) -> Vec<String> {
     vec![permission, user, terms::operation_name(acl.operation), Resource::from(acl).to_string(), acl.host.clone()]
 }
 
-/// Returns why no client can match an ACL. Earlier releases stored such ones.
+/// Returns the reason why an ACL can never match a client, or `None` if it can. Earlier releases accepted and stored
+/// ACLs that never match.
 fn never_applies(acl: &Acl) -> Option<&'static str> {
     if acl.addresses().is_none() {
         return Some("its host is no IP address or network");

@@ -11,16 +11,16 @@ use crate::failure::Failure;
 pub(super) enum Membership {
     /// The ACL names the user, or all users.
     Named,
-    /// The cluster's group has the user.
+    /// The user is a member of the ACL's user group, as stored in the cluster.
     Stored,
     /// The token has this group, which the ACL names or which is mapped to the ACL's.
     InToken(String),
-    /// The token might have it.
+    /// The token's groups claim is missing or truncated, so the user might be in this group.
     Assumed(String),
 }
 
 impl Membership {
-    /// Returns nothing if the ACL is about others.
+    /// Returns how an ACL applies to `principal`, or `None` if it applies only to other users.
     pub(super) fn find(acl: &Acl, principal: &str, groups: &UserGroups, token: &TokenGroups) -> Option<Self> {
         if acl.principal == principal || acl.principal == EVERYONE {
             return Some(Self::Named);
@@ -40,7 +40,7 @@ impl Membership {
         Some(if token.names.contains(&name) { Self::InToken(name) } else { Self::Assumed(name) })
     }
 
-    /// Returns the words for a link through a group.
+    /// Explains why the user counts as a member of the ACL's group. Returns `None` if the ACL names the user directly.
     pub(super) fn explain(&self, user: &str) -> Option<String> {
         match self {
             Self::Named => None,
@@ -51,7 +51,8 @@ impl Membership {
     }
 }
 
-/// Returns all groups. Apache Kafka and older releases have none.
+/// Returns all user groups of the cluster. The result is empty for Apache Kafka and older releases, which have no user
+/// groups.
 pub(crate) async fn user_groups(admin: &Admin) -> Result<UserGroups, Failure> {
     match admin.list_user_groups(None).await {
         Err(error) if error.kind() == Kind::Protocol => Ok(UserGroups::new()),

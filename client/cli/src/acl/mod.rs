@@ -92,9 +92,10 @@ pub(crate) fn sentence(acl: &Acl) -> String {
     format!("{who} {what} {}{host}", terms::Resource::from(acl))
 }
 
-/// Asks whether a similar name was meant, if nobody with a password has this one. Certificates and tokens have other names.
+/// Suggests a similar name if no SCRAM user is named `user`. An unknown name is not an error, because it may come from
+/// a certificate or a token. For a user group, prints a note if the group has no members.
 async fn mention_unknown_user(admin: &Admin, user: &str) {
-    /// The most letters that a slip changes.
+    /// The largest edit distance that still counts as a typo.
     const SLIP: usize = 2;
     if let Some(group) = user.strip_prefix(GROUP)
         && !user.starts_with(TOKEN_GROUP)

@@ -8,10 +8,10 @@ use highwater_protocol::user_group::GROUP;
 
 use crate::failure::Failure;
 
-/// What every principal of Kafka's own begins with.
+/// The prefix of Kafka's user principals, as in `User:orders`.
 const USER: &str = "User:";
 
-/// Who wants to do what.
+/// The arguments that name a user, operations and resources in the `acl` commands.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct AccessArguments {
     /// Name of a user; `*` is all users, Group:NAME a group of users, and CN=NAME the holder of a certificate.
@@ -26,18 +26,18 @@ pub(super) struct AccessArguments {
 }
 
 impl AccessArguments {
-    /// Returns each operation with each resource that has it.
+    /// Returns every valid combination of the given operations and resources.
     pub(super) fn pairs(&self) -> Result<Vec<(Operation, &Resource)>, Failure> {
         pairs(&self.operations, &self.resources)
     }
 
-    /// Returns the ACLs that allow or deny it.
+    /// Returns the ACLs that allow or deny the given operations on the given resources to the user.
     pub(super) fn rules(&self, permission: Permission, host: AclHost) -> Result<Vec<Acl>, Failure> {
         rules(permission, &self.user, &self.operations, &self.resources, host)
     }
 }
 
-/// A resource, or all whose names begin alike.
+/// The resource of an ACL: one name, or all names with a prefix.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Resource {
     pub(super) kind: ResourceType,
@@ -108,14 +108,14 @@ pub(crate) fn user(principal: &str) -> &str {
     principal.strip_prefix(USER).filter(|user| !user.starts_with(GROUP)).unwrap_or(principal)
 }
 
-/// Returns a command that the reader can copy.
+/// Formats a `highwater acl` command for a message, with shell quoting so that the user can copy it.
 pub(super) fn command(verb: &str, user: &str, operation: Operation, resource: &Resource, options: &str) -> String {
     let user = quoted(user);
     let resource = resource.to_string();
     format!("`highwater acl {verb} {user} {} {}{options}`", operation_name(operation), quoted(&resource))
 }
 
-/// Returns a word as a shell reads it: without quotes, it would replace a `*`.
+/// Quotes a word for the shell if necessary, for example so that a `*` is not expanded.
 pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }
@@ -125,9 +125,9 @@ pub(crate) fn operation_name(operation: Operation) -> String {
     operation.name().to_lowercase().replace('_', "-")
 }
 
-/// Returns each operation with each resource that has it. `operations` are separated by commas.
-///
-/// So `produce,consume topic:a group:b` works, although nobody writes to a group. But nothing that was named is left out.
+/// Returns every valid combination of the comma-separated `operations` and `resources`. Invalid combinations are
+/// skipped, so `produce,consume topic:a group:b` works although nobody produces to a group. Fails if an operation or a
+/// resource is in no valid combination.
 pub(super) fn pairs<'a>(
     operations: &str,
     resources: &'a [Resource],
@@ -180,8 +180,8 @@ pub(crate) fn rules(
     Ok(acls)
 }
 
-/// Rejects a name that is almost certainly meant as something else, for which a DENY would deny nobody. After `User:`, every name
-/// counts as it is.
+/// Rejects a user name that is almost certainly a mistake, because a DENY ACL for it would match nobody. A name with
+/// the prefix `User:` is always accepted as it is.
 pub(crate) fn check_user(user: &str) -> Result<(), String> {
     let kind = user.split_once(':').map(|(kind, _)| kind.to_lowercase());
     let is_of_certificate = user.contains('=');
@@ -200,7 +200,8 @@ pub(crate) fn check_user(user: &str) -> Result<(), String> {
     Err(format!("{user:?} names no user: {reason}. If a user has just this name, write {:?}", principal(user)))
 }
 
-/// Rejects `group:a,group:b`, which would be one group.
+/// Rejects a comma-separated list such as `group:a,group:b`, which would otherwise be read as the name of a single
+/// group.
 fn check_single(resource: &Resource) -> Result<(), String> {
     match resource.name.split(',').skip(1).find(|rest| rest.contains(':') && rest.trim().parse::<Resource>().is_ok()) {
         Some(_) => Err(format!("{resource} would be one resource: write each on its own")),
@@ -208,7 +209,7 @@ fn check_single(resource: &Resource) -> Result<(), String> {
     }
 }
 
-/// Fails with the first error if there is nothing else.
+/// Succeeds if any of the results is `Ok`. If all are errors, returns the first as a usage error.
 fn fits_one(mut tried: impl Iterator<Item = Result<Operation, String>>) -> Result<(), Failure> {
     match tried.next() {
         Some(Err(why)) if !tried.any(|other| other.is_ok()) => Err(Failure::Usage(why)),
@@ -229,7 +230,8 @@ fn operation(word: &str, kind: ResourceType) -> Result<Operation, String> {
     })
 }
 
-/// The words for what most clients do.
+/// Returns the shorthands (`produce`, `consume`) that apply to a resource type, each with the Kafka operation that it
+/// stands for.
 fn simple(kind: ResourceType) -> &'static [(&'static str, Operation)] {
     match kind {
         ResourceType::Topic => &[("produce", Operation::Write), ("consume", Operation::Read)],

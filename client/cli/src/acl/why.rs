@@ -97,11 +97,11 @@ pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What the ACLs say.
+/// The result of evaluating the ACLs for one user, operation and resource.
 pub(super) struct Decision {
-    /// The one that decides, if there is one.
+    /// The ACL that allows or denies the operation, or `None` if no ACL applies.
     acl: Option<Acl>,
-    /// Why it applies, if it names a group.
+    /// Why the user is a member of the deciding ACL's group, if that ACL names a group.
     membership: Option<String>,
     /// An ACL that decides differently for some tokens.
     for_other_tokens: Option<Acl>,
@@ -111,7 +111,7 @@ pub(super) struct Decision {
     is_open_to_all: bool,
 }
 
-/// As a broker does: one ACL that forbids wins over all others.
+/// Evaluates the cluster's ACLs for an operation as a broker does: a matching DENY takes precedence over every ALLOW.
 pub(super) async fn decide(
     admin: &Admin,
     user: &str,
@@ -165,7 +165,8 @@ pub(super) async fn decide(
     Ok(Decision { acl, membership, for_other_tokens, for_other_hosts, is_open_to_all })
 }
 
-/// Asks the first node for the setting. Returns `None` if it does not say, as to a user without DESCRIBE_CONFIGS on the cluster.
+/// Asks the first broker whether it allows access to resources that have no ACLs. Returns `None` if it does not report
+/// the setting, for example to a user without DESCRIBE_CONFIGS on the cluster.
 async fn allows_without_acls(admin: &Admin) -> Option<bool> {
     let cluster = admin.describe_cluster().await.ok()?;
     let node = ConfigResource::Broker(cluster.brokers.first()?.id);
@@ -175,7 +176,7 @@ async fn allows_without_acls(admin: &Admin) -> Option<bool> {
 }
 
 impl Decision {
-    /// Whether an ACL forbids it, rather than none allowing it.
+    /// Whether a DENY ACL matches. This is false if access is denied only because no ACL allows it.
     pub(super) fn is_forbidden(&self) -> bool {
         self.acl.as_ref().is_some_and(|acl| acl.permission == Permission::Deny)
     }

@@ -8,7 +8,8 @@ pub(super) use crate::change::{Action, Detail};
 
 pub(super) type ClusterChange = crate::change::Change<Step>;
 
-/// What makes a change. It is not `Debug`, because it may hold a password.
+/// The admin operation that carries out one change of an `apply` plan. It is not `Debug`, because it may hold a
+/// password.
 pub(super) enum Step {
     CreateTopic { topic: NewTopic, partitions: Option<i32> },
     AddPartitions { topic: String, total: i32 },

@@ -8,7 +8,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::output;
 
-/// What is wrong, and at which byte of the file.
+/// An error in an `apply` file: its message, and its byte offset in the file if that is known.
 #[derive(Clone, Debug)]
 pub(super) struct Mistake {
     pub(super) at: Option<usize>,
@@ -157,7 +157,7 @@ impl<'a> Entry<'a> {
         self.value.is_table()
     }
 
-    /// Returns a single value as text, with the spaces around it.
+    /// Returns a single value as text, without trimming surrounding spaces.
     pub(super) fn exact(&self) -> Result<String, Mistake> {
         self.value.as_str().map_or_else(|| self.text(), |text| Ok(text.to_owned()))
     }
@@ -186,7 +186,7 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// Returns a text in quotes, as TOML reads it in keys and values. Its escapes include those of JSON.
+/// Formats text as a quoted TOML string for a key or a value. It uses JSON's escapes, which TOML also accepts.
 pub(super) fn quoted(text: &str) -> String {
     output::escaped(&serde_json::Value::from(text).to_string())
 }

@@ -101,7 +101,8 @@ fn own_lines(own: &BTreeMap<String, String>, prefix: &str) -> String {
     own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect()
 }
 
-/// Older releases of Apache Kafka cannot list the groups that have settings.
+/// Turns a protocol error from listing the groups that have settings into a warning and an empty list, because older
+/// releases of Apache Kafka cannot list them. Other errors are returned.
 fn without_groups(error: highwater_client::Error) -> highwater_client::Result<Vec<String>> {
     if error.kind() != highwater_client::Kind::Protocol {
         return Err(error);
@@ -132,7 +133,8 @@ fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
     if_read_back(table, |read| read.quotas.contains_key(entity))
 }
 
-/// Leaves out what Kafka's tools can create and a file cannot say, such as an ACL for a name that ends in a literal `*`.
+/// Returns the exported TOML `table` if it parses back to the same thing, and otherwise warns and returns `None`.
+/// Kafka's tools can create things that a file cannot express, such as an ACL for a name that ends in a literal `*`.
 fn if_read_back(table: String, is_same: impl Fn(&WantedCluster) -> bool) -> Option<String> {
     if WantedCluster::parse(&table, &[]).is_ok_and(|read| is_same(&read)) {
         return Some(table);

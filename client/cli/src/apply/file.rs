@@ -14,7 +14,8 @@ use super::schemas::SubjectTable;
 use super::subscriptions::WantedSubscription;
 use crate::{acl, password, quota};
 
-/// The content of a file. Each `usize` is the byte at which the file says it.
+/// The desired state of a cluster, parsed from an `apply` file. Each `usize` is the byte offset of the item in the
+/// file.
 #[derive(Default)]
 pub(super) struct WantedCluster {
     /// The settings of all brokers, and of single ones.
@@ -24,7 +25,7 @@ pub(super) struct WantedCluster {
     pub(super) user_groups: UserGroups,
     pub(super) acls: BTreeMap<Acl, usize>,
     pub(super) quotas: BTreeMap<QuotaEntity, (usize, BTreeMap<String, f64>)>,
-    /// By prefix.
+    /// The limits for each name prefix, with the byte offset of their table in the file.
     pub(super) limits: BTreeMap<String, (usize, Settings)>,
     pub(super) groups: BTreeMap<String, (usize, Settings)>,
     pub(super) subscriptions: BTreeMap<String, WantedSubscription>,
@@ -34,7 +35,8 @@ pub(super) struct WantedCluster {
 /// Values by name, with their units converted.
 pub(super) type Settings = BTreeMap<String, (usize, String)>;
 
-/// A topic. What is `None` stays as it is, or gets the cluster's default.
+/// A topic as the `apply` file declares it. A field that is `None` is left unchanged in an existing topic, and gets the
+/// cluster's default in a new one.
 pub(super) struct WantedTopic {
     pub(super) at: usize,
     pub(super) partitions: Option<(usize, i32)>,
@@ -59,7 +61,8 @@ pub(super) enum SecretKind {
 }
 
 impl SecretKind {
-    /// Returns what its keys begin with.
+    /// Returns the prefix of the TOML keys for this kind of secret, such as `password` in `password_env` and
+    /// `password_file`.
     fn noun(self) -> &'static str {
         match self {
             Self::Password => "password",
@@ -280,7 +283,8 @@ fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
     Ok(settings)
 }
 
-/// Returns an ACL as a file would make it: with the shortest spelling of its host.
+/// Returns a copy of an ACL with its host in canonical (shortest) form, as it would be when parsed from an `apply`
+/// file.
 pub(super) fn as_in_a_file(acl: &Acl) -> Acl {
     Acl { host: acl.host.parse().map_or_else(|_| acl.host.clone(), |host: AclHost| host.to_string()), ..acl.clone() }
 }

@@ -15,7 +15,8 @@ use crate::failure::Failure;
 /// The values of the limits of one prefix, by name.
 type LimitValues = BTreeMap<String, String>;
 
-/// Returns the limits of a cluster by prefix. Apache Kafka and older releases have none.
+/// Returns the limits of a cluster by prefix. The map is empty for Apache Kafka and older releases, which have no
+/// prefix limits.
 pub(super) async fn existing(admin: &Admin) -> Result<BTreeMap<String, LimitValues>, Failure> {
     let limits = match admin.list_limits(None).await {
         Err(error) if subscription::is_absent(&error) => Vec::new(),
@@ -46,7 +47,7 @@ pub(super) fn parse(table: &Entry<'_>) -> Result<Settings, Mistake> {
     Ok(limits)
 }
 
-/// Returns the change of one prefix, if it needs one.
+/// Compares the current and the wanted limits of a prefix, and returns the change to make, or `None` if none is needed.
 pub(super) fn compare(prefix: &str, now: &LimitValues, wanted: &Settings, prunes: bool) -> Option<ClusterChange> {
     let mut details = Vec::new();
     let mut limits = BTreeMap::new();
@@ -74,12 +75,15 @@ pub(super) fn compare(prefix: &str, now: &LimitValues, wanted: &Settings, prunes
     Some(ClusterChange { action, kind: "limit", name: prefix.to_owned(), details, step })
 }
 
-/// The first limits of a prefix make none. They follow the topics, so that an export applies even if its topics are outside them.
+/// Whether a change alters or deletes the existing limits of a prefix, and so may relax them. A prefix's first limits
+/// can only restrict. They are applied after the topics, so that an export can be applied even if its topics exceed
+/// them.
 pub(super) fn changes_existing_limits(change: &ClusterChange) -> bool {
     matches!(change.step, Step::AlterLimits { .. }) && change.action != Action::Create
 }
 
-/// Whether a change is about a topic whose limits change too. The cluster can check it only against the old ones.
+/// Whether a change is about a topic whose prefix limits the plan also changes. The cluster can validate it only
+/// against the old limits.
 pub(super) fn depends_on_new_limits(change: &ClusterChange, all: &[ClusterChange]) -> bool {
     let mut of_limits = all.iter().filter(|other| changes_existing_limits(other));
     change.kind == "topic" && of_limits.any(|limits| change.name.starts_with(&limits.name))

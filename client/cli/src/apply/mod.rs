@@ -145,7 +145,8 @@ async fn warn_of_side_effects(admin: &Admin, changes: &[ClusterChange]) {
     confirm::warn(&cleanup::warnings(admin, &alterations, now_ms()).await);
 }
 
-/// Makes the changes, and stops after the first request in which one fails. `earlier` others are made already.
+/// Applies the changes, and stops after the first request in which one fails. For the error message, `earlier` is the
+/// number of changes that were already applied, out of `total`.
 async fn make(admin: &Admin, changes: &[ClusterChange], earlier: usize, total: usize) -> Result<(), Failure> {
     let mut done = earlier;
     for batch in requests::batches(changes) {

@@ -17,10 +17,10 @@ use super::{ApplyArguments, Prune, limits, replicas, requests, subscriptions, us
 use crate::failure::Failure;
 use crate::{acl, output, quota};
 
-/// The result of a comparison. With a mistake, no change may be made.
+/// The result of comparing an `apply` file with the cluster. No change may be applied if `mistakes` is not empty.
 #[derive(Default)]
 pub(super) struct Plan {
-    /// In the order in which to show them.
+    /// The changes, in the order in which they are shown.
     pub(super) changes: Vec<ClusterChange>,
     pub(super) mistakes: Vec<Mistake>,
 }
@@ -29,7 +29,7 @@ struct ClusterComparison<'a> {
     admin: &'a Admin,
     arguments: &'a ApplyArguments,
     plan: Plan,
-    /// Where the file says each change that the cluster can check, by the change's position.
+    /// The location in the file of each change that the cluster can validate, keyed by the change's index in the plan.
     places: BTreeMap<usize, PlaceInFile<'a>>,
     /// The settings that topics have, once they are known.
     topic_settings: Vec<ConfigEntry>,
@@ -38,7 +38,7 @@ struct ClusterComparison<'a> {
     topics_will_exist: BTreeSet<usize>,
 }
 
-/// Where the file says a change.
+/// The location of a change in the `apply` file, for error messages.
 #[derive(Clone, Copy, Default)]
 struct PlaceInFile<'a> {
     at: Option<usize>,
@@ -46,7 +46,8 @@ struct PlaceInFile<'a> {
 }
 
 impl PlaceInFile<'_> {
-    /// Returns the byte of the longest setting that a rejection names, or else that of the change.
+    /// Returns the byte offset to report for the broker's error message `text`: that of the longest setting name in the
+    /// message, or else that of the change.
     fn of_rejection(self, text: &str) -> Option<usize> {
         let named = self.settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
         match named.max_by_key(|(name, _)| name.len()) {
@@ -130,17 +131,17 @@ impl<'a> ClusterComparison<'a> {
         self.plan.mistakes.push(Mistake { at, text });
     }
 
-    /// Adds a change that needs no check.
+    /// Adds a change to the plan, without recording its location in the file.
     fn add(&mut self, action: Action, kind: &'static str, name: &str, details: Vec<Detail>, step: Step) {
         self.plan.changes.push(ClusterChange { action, kind, name: name.to_owned(), details, step });
     }
 
-    /// Notes where the file says the last change.
+    /// Records the location in the file of the change that was added last.
     fn place(&mut self, at: Option<usize>, settings: Option<&'a Settings>) {
         self.places.insert(self.plan.changes.len() - 1, PlaceInFile { at, settings });
     }
 
-    /// Lets the cluster check the changes.
+    /// Asks the cluster to validate the planned changes, and adds each rejection to the plan's mistakes.
     async fn check(&mut self) -> Result<(), Failure> {
         for batch in requests::batches(&self.plan.changes) {
             for (position, result) in batch.positions.iter().zip(batch.check(self.admin).await?) {
@@ -482,7 +483,8 @@ impl<'a> ClusterComparison<'a> {
         .await
     }
 
-    /// Returns `false` if this client may not see the settings of brokers.
+    /// Whether the brokers have `delete.topic.enable=false`. Returns `false` if this client may not read broker
+    /// settings.
     async fn is_deletion_disabled(&self) -> bool {
         let brokers = replicas::live_brokers(self.admin).await.unwrap_or_default();
         let ids: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
@@ -593,7 +595,8 @@ fn is_spelling_of(written: &str, canonical: &str) -> bool {
         || written.parse::<i64>().is_ok_and(|number| number.to_string() == canonical)
 }
 
-/// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.
+/// Adds a mistake for each unknown setting, which brokers may accept, and for each secret one, which cannot be compared
+/// or shown. Returns true if there was neither.
 fn are_known(settings: &Settings, known: &[ConfigEntry], mistakes: &mut Vec<Mistake>) -> bool {
     let before = mistakes.len();
     for (name, (at, _)) in settings {

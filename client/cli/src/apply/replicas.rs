@@ -71,8 +71,8 @@ async fn silent_nodes(admin: &Admin) -> Vec<i32> {
     nodes.iter().filter(|node| !node.is_alive).map(|node| node.id).collect()
 }
 
-/// Chooses a broker in the rack that the partition uses least, and there the one with the fewest replicas of the topic.
-/// Silent ones come last.
+/// Chooses the broker for a partition's next replica: one in the rack that the partition uses least, and within it the
+/// one with the fewest replicas of the topic. The `silent` brokers, which are down, are a last resort.
 fn next_broker(brokers: &[Broker], silent: &[i32], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
     let (used, free): (Vec<&Broker>, Vec<&Broker>) = brokers.iter().partition(|broker| target.contains(&broker.id));
     let best = free.into_iter().min_by_key(|broker| {

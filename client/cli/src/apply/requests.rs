@@ -16,9 +16,10 @@ const CHANGES_PER_REQUEST: usize = 500;
 /// Most new partitions in a request with several topics, so that they get their leaders within its timeout.
 const PARTITIONS_PER_REQUEST: usize = 1000;
 
-/// The kinds of steps, in the order in which they are made. Users and ACLs come early: the right to change them cannot be
-/// checked, so its lack should stop the first change. The settings of brokers are the defaults of new topics. Deletions come last,
-/// and among them those that may take this client's own rights.
+/// The kinds of steps, in the order in which they are applied. Users and ACLs come early: the permission to change them
+/// cannot be validated in advance, so a missing permission should fail the very first change. Broker settings precede
+/// new topics, because they provide the defaults. Deletions come last, ending with those that may revoke this client's
+/// own permissions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     Passwords,
@@ -70,7 +71,8 @@ pub(super) fn batches(changes: &[ClusterChange]) -> Vec<Batch<'_>> {
 }
 
 impl Batch<'_> {
-    /// Lets the cluster check the steps, if Kafka's protocol has a way to. Returns the result of each.
+    /// Asks the cluster to validate the steps without applying them, if Kafka's protocol supports that for their kind.
+    /// Returns the result of each step.
     pub(super) async fn check(&self, admin: &Admin) -> Result<Vec<highwater_client::Result<()>>, Failure> {
         match self.phase {
             Phase::Quotas | Phase::BrokerSettings | Phase::TopicSettings | Phase::NewTopics | Phase::Partitions => {
@@ -82,7 +84,7 @@ impl Batch<'_> {
         }
     }
 
-    /// Makes the steps. Returns the result of each.
+    /// Applies the steps to the cluster, and returns the result of each.
     pub(super) async fn run(&self, admin: &Admin) -> Result<Vec<highwater_client::Result<()>>, Failure> {
         self.send(admin, false).await
     }
@@ -222,7 +224,7 @@ fn new_partitions(step: &Step) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Returns what `keep` makes of the settings of each topic.
+/// Fetches the settings of each topic, and returns the result of `keep` for them by topic name.
 pub(super) async fn topic_settings<T>(
     admin: &Admin,
     topics: &[String],

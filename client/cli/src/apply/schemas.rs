@@ -52,7 +52,7 @@ struct SchemaTable {
     is_deleted: bool,
 }
 
-/// The numbers under which a schema is imported.
+/// The schema id and the version number with which a schema is imported.
 #[derive(Clone, Copy)]
 struct ImportedNumbers {
     id: i32,
@@ -141,7 +141,8 @@ impl SchemaTable {
         })
     }
 
-    /// Relative paths begin at the folder of `file`.
+    /// Converts this TOML table into a root schema of `subject`. Relative paths are resolved against the folder of
+    /// `file`.
     fn root(&self, subject: &str, file: &Path, place: &str) -> Root {
         let base = Path::new(".").join(file).parent().map(PathBuf::from).unwrap_or_default();
         let (path, inline) = match &self.text {
@@ -235,7 +236,7 @@ pub(super) async fn compare(
     Ok(Some((registry, plan)))
 }
 
-/// Returns the tables of all that the registry has.
+/// Exports all configs, modes and schema versions of the registry as TOML tables.
 pub(super) async fn tables(flags: &RegistryFlags, connect: &Connect) -> Result<Vec<String>, Failure> {
     let registry = flags.open(connect).await?;
     let Contents { configs, modes, schemas } = Contents::read(&registry).await?;

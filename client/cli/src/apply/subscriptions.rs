@@ -23,20 +23,22 @@ const START: &str = "start";
 const WORDS: [&str; 6] = ["isolation", "order", "exhausted", "partial", "format", "as"];
 const HIDDEN: &str = "(secret)";
 
-/// A subscription of a file.
+/// A push subscription as the `apply` file declares it.
 pub(super) struct WantedSubscription {
     pub(super) at: usize,
-    /// With the topics, and the URL unless it is secret.
+    /// The subscription's settings, including its topics, and its URL unless that is secret.
     pub(super) settings: Settings,
-    /// The secret, a secret URL and the headers, by the names of their settings. One without a source must exist.
+    /// The signing secret, a secret URL and the headers, by setting name. An entry without a source (`None`) must
+    /// already be set in the cluster.
     secrets: BTreeMap<String, (usize, Option<Password>)>,
 }
 
-/// What differs. It is not `Debug`, because it may hold secrets.
+/// The differences between a subscription in the file and in the cluster. It is not `Debug`, because it may hold
+/// secrets.
 #[derive(Default)]
 pub(super) struct Difference {
     pub(super) details: Vec<Detail>,
-    /// `None` removes a setting.
+    /// The settings to change. A value of `None` removes the setting.
     pub(super) settings: Vec<(String, Option<String>)>,
 }
 
@@ -88,7 +90,7 @@ impl WantedSubscription {
         Ok(Self { at: entry.at, settings, secrets })
     }
 
-    /// Returns the topics that it reads, and that of its dead letters.
+    /// Returns the topics that the subscription reads, and its dead-letter topic.
     pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
         let names = [TOPICS, highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING].into_iter();
         names.filter_map(|name| self.settings.get(name)).flat_map(|(_, names)| names.split(','))

@@ -8,18 +8,20 @@ use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_REPLICAS_PER_BROKER
 use super::document::Mistake;
 use super::file::WantedCluster;
 
-/// How much a cluster has once all is created, and before anything is deleted. It is 0 for a kind that does not grow.
+/// The peak numbers of users, ACLs, quotas and replicas during an `apply`: after all creations and before any deletion.
+/// A number is 0 if it does not grow.
 #[derive(Default, PartialEq, Eq)]
 pub(super) struct Totals {
     pub(super) users: usize,
     pub(super) acls: usize,
     pub(super) quotas: usize,
-    /// At least so many: the cluster's defaults count as 1.
+    /// A lower bound on the number of replicas: a partition count or replication factor that is left to the cluster's
+    /// default counts as 1.
     pub(super) replicas: usize,
 }
 
 impl Totals {
-    /// Returns what a Highwater cluster with this many nodes has no room for.
+    /// Returns a mistake for each total that exceeds the limits of a Highwater cluster with `nodes` nodes.
     pub(super) fn beyond_limits(&self, nodes: usize) -> Vec<Mistake> {
         let mut mistakes = Vec::new();
         for (what, total, limit) in [

@@ -12,7 +12,7 @@ use super::plan::Plan;
 use crate::failure::Failure;
 use crate::{acl, user_group};
 
-/// Adds the group of one table.
+/// Parses the TOML table of one user group, and adds the group to `groups`.
 pub(super) fn parse(entry: &Entry<'_>, groups: &mut UserGroups) -> Result<(), Mistake> {
     let name = user_group::name(&entry.key).map_err(|why| entry.mistake(why))?;
     let [Some(list)] = entry.fields(["members"])? else {
@@ -56,7 +56,7 @@ pub(super) async fn compare(admin: &Admin, wanted: &UserGroups, prunes: bool, pl
     Ok(())
 }
 
-/// Returns the tables of all groups.
+/// Exports the cluster's user groups as TOML tables, one for each group.
 pub(super) async fn tables(admin: &Admin) -> Result<Vec<String>, Failure> {
     let mut tables = Vec::new();
     for (group, members) in acl::user_groups(admin).await? {
@@ -66,7 +66,7 @@ pub(super) async fn tables(admin: &Admin) -> Result<Vec<String>, Failure> {
     Ok(tables)
 }
 
-/// Leaves out `User:`, unless the name would mean something else without it.
+/// Returns a principal without its `User:` prefix, unless the name would then mean something else.
 fn shortest(principal: &str) -> &str {
     let name = acl::user(principal);
     if user_group::member(name).is_ok_and(|read| read == principal) { name } else { principal }

@@ -119,7 +119,8 @@ impl AddressFlags {
     }
 }
 
-/// Secrets are never arguments, which other users of the host can see.
+/// Reads a secret from `file`, or else from an environment variable. Secrets are never passed as arguments, which other
+/// users of the host can see.
 fn secret(file: Option<&PathBuf>, variable: &str) -> Result<Option<Secret>, Failure> {
     match file {
         Some(file) => {

@@ -126,12 +126,13 @@ fn settings(arguments: &ConsumeArguments, topic: &BenchTopic, version: i16) -> M
 #[derive(Clone, Copy, Default)]
 struct Fetched {
     bytes: u64,
-    /// Without transaction markers.
+    /// The number of records, not counting transaction markers.
     records: u64,
 }
 
 impl Fetched {
-    /// Returns what a repetition of the fetch has returned. It has more bytes only if the log has grown.
+    /// Estimates the result of repeating this fetch from the `bytes` that the repetition returned, by scaling the
+    /// record count. A repetition returns more bytes only if the log has grown.
     fn repeated(self, bytes: u64) -> Self {
         Self { bytes, records: self.records.saturating_mul(bytes).checked_div(self.bytes).unwrap_or(0) }
     }

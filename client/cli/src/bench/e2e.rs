@@ -74,7 +74,8 @@ pub(super) fn run(arguments: &E2eArguments) -> Result<(), Failure> {
     crate::block_on(run_in_topic(arguments))
 }
 
-/// Deletes the topic afterwards if this run created it.
+/// Creates the topic if it is missing and runs the benchmark in it. Deletes the topic afterwards if this run created
+/// it.
 async fn run_in_topic(arguments: &E2eArguments) -> Result<(), Failure> {
     let connect = &arguments.connect;
     let name = &arguments.topic;

@@ -86,7 +86,7 @@ pub struct ProduceArguments {
 }
 
 impl ProduceArguments {
-    /// Applies the client properties that stand for options.
+    /// Returns a copy of the arguments with the client properties `acks` and `compression.type` applied.
     fn with_properties(&self) -> Result<Self, Failure> {
         Ok(Self {
             acks: self.connect.flag_or_property(self.acks, "acks", acks)?,

@@ -7,7 +7,8 @@ use serde_json::{Map, Value, json};
 
 use crate::failure::Failure;
 
-/// Latencies are in microseconds, with three digits, and at most ten minutes.
+/// The highest latency that the histogram tracks: ten minutes. Latencies are recorded in microseconds, with three
+/// significant digits.
 const LONGEST_MICROSECONDS: u64 = 600_000_000;
 const DIGITS: u8 = 3;
 /// The quantiles of the latency in a report, by name.
@@ -27,7 +28,7 @@ pub(super) fn record_latency(histogram: &mut Histogram<u64>, latency: Duration) 
 pub(super) struct Tally {
     /// Requests answered.
     pub(super) requests: u64,
-    /// Records in them; 0 if they were not counted.
+    /// The number of records in the answered requests, or 0 if they were not counted.
     pub(super) records: u64,
     /// Bytes of record batches.
     pub(super) bytes: u64,
@@ -55,7 +56,8 @@ impl Tally {
         self.latency.add(&other.latency).map_err(|error| Failure::error(error.to_string()))
     }
 
-    /// Extends the measured time to a request. With a rate, the request stands for the `spacing` until the next one is due.
+    /// Extends the measured time span to include a request. With a fixed rate, the span lasts at least until the next
+    /// request is due, `spacing` after this one.
     pub(super) fn cover(&mut self, due: Instant, answered: Instant, spacing: Duration) {
         self.begun.get_or_insert(due);
         self.ended = Some(answered.max(due + spacing));

@@ -19,7 +19,7 @@ use crate::failure::Failure;
 
 /// The client id in requests.
 pub(super) const CLIENT_ID: &str = "highwater-bench";
-/// Larger frames are treated as errors.
+/// The maximum size of a response frame. A larger frame is treated as an error.
 const LARGEST_FRAME: usize = 256 << 20;
 /// How long a read or write may block.
 const IO_TIMEOUT: Duration = Duration::from_secs(60);
@@ -173,9 +173,9 @@ pub(super) fn check(code: i16, what: &str) -> Result<(), Failure> {
 /// A topic and its leaders.
 #[derive(Clone, Debug)]
 pub(super) struct BenchTopic {
-    /// Its name.
+    /// The topic's name.
     pub(super) name: String,
-    /// Its id, nil where the broker has none.
+    /// The topic's id, or nil if the broker has no topic ids.
     pub(super) id: Uuid,
     /// The address of each partition's leader.
     pub(super) leaders: Vec<String>,

@@ -57,7 +57,7 @@ pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
     }
 }
 
-/// Looks for problems. An unreachable cluster is one; wrong arguments are an error.
+/// Checks the cluster's health. An unreachable cluster is reported as unhealthy, while invalid arguments are an error.
 async fn check(connect: &Connect) -> Result<Health, Failure> {
     match connect.client_with_id(HEALTH_CLIENT_ID).await {
         Ok(client) => Ok(health::check(&client).await),

@@ -11,7 +11,8 @@ use highwater_common::wording;
 use super::waiting::until;
 use crate::failure::Failure;
 
-/// The wait fails if no leadership returns for this long. They begin to return once a node has run for 10 to 15 s.
+/// How long to wait without any leadership returning to its preferred leader before failing. Leaderships begin to
+/// return once a node has run for 10 to 15 s.
 const STALL_TIME: Duration = Duration::from_secs(60);
 
 /// Whose leaderships to wait for.

@@ -30,7 +30,7 @@ pub(super) struct BrokerChanges {
 
 /// The brokers that get the changes.
 pub(super) struct Brokers<'a> {
-    /// The ids of the brokers that were named, or of all that are not silent.
+    /// The ids of the brokers that the user named, or else of all brokers that are up.
     pub(super) ids: &'a [i32],
     pub(super) are_named: bool,
 }

@@ -12,7 +12,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{confirm, output};
 
-/// How long a broker may take to name its levels.
+/// The timeout for asking a broker for its feature levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The newest level of `highwater.version` that this command knows.
 const NEWEST_LEVEL: i16 = 17;
@@ -112,7 +112,7 @@ impl Levels {
     }
 }
 
-/// Returns the features of a broker, or `None` if it fails to name them in time.
+/// Returns the features of a broker, or `None` if the request fails or times out.
 async fn broker_features(admin: &Admin, id: i32) -> Option<BTreeMap<String, Feature>> {
     let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
     answer.ok().and_then(Result::ok)

@@ -14,14 +14,15 @@ use crate::progress::{CLEAR, rough_time};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a line is written if standard error is no terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
-/// The estimate uses the speed of this much time.
+/// The sliding window over which the speed is measured to estimate the remaining time.
 const WINDOW: Duration = Duration::from_secs(30);
 /// There is no estimate before this much time has passed.
 const SHORTEST_WINDOW: Duration = Duration::from_secs(1);
 /// How long the cluster may fail to answer. Nodes restart during operations.
 const RETRY_TIME: Duration = Duration::from_secs(60);
 
-/// Asks the cluster until `left` says that nothing is left. It gets the progress of the moves, if there are any.
+/// Polls the cluster and shows the progress text that `left` returns, until `left` returns `None`. `left` receives the
+/// state of the nodes, and the progress of the partition moves if there are any.
 pub(super) async fn until(
     admin: &Admin,
     mut left: impl AsyncFnMut(&Nodes, Option<String>) -> Option<String>,
@@ -54,7 +55,7 @@ pub(super) async fn until(
     result
 }
 
-/// What was left at recent times, oldest first.
+/// Recent samples of the remaining moves and bytes, oldest first, for estimating how long partition moves will take.
 #[derive(Default)]
 struct Estimate {
     samples: VecDeque<WorkLeft>,
@@ -82,7 +83,8 @@ impl Estimate {
         Some(format!("{} and {} left{outlook}", wording::count(moves.len(), "move"), units::human_size(bytes)))
     }
 
-    /// Returns the seconds that are left, by bytes or by the number of moves. Small moves take time, too.
+    /// Records a sample, and estimates the remaining seconds from the bytes or from the number of moves, whichever
+    /// gives more, because small moves take time too.
     fn time_left(&mut self, now: Instant, moves: i64, bytes: i64) -> Option<u128> {
         self.samples.retain(|sample| now - sample.at <= WINDOW);
         self.samples.push_back(WorkLeft { at: now, moves, bytes });

@@ -22,7 +22,8 @@ use crate::output;
 /// How long a member with `--exit` waits for partitions. A crashed member keeps its partitions until its session
 /// expires, which takes 45 s by default.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a poll waits while the pipe has records. A rebalance repeats those that were taken during that time.
+/// How long a poll may wait while printed records are still in the pipe. It is short, because a rebalance redelivers
+/// the records that the next program read during that time.
 const PIPE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Arguments that make `consume` a member of a group.
@@ -110,7 +111,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Fails if a topic cannot be described. Without `--exit`, it need not exist yet.
+/// Fails if a topic cannot be described. Without `--exit`, a topic that does not exist yet is only reported.
 async fn check_topics(client: &Client, arguments: &ConsumeArguments) -> Result<(), Failure> {
     for topic in &arguments.topics.all() {
         match client.admin().describe_topic(topic).await {
@@ -124,7 +125,8 @@ async fn check_topics(client: &Client, arguments: &ConsumeArguments) -> Result<(
     Ok(())
 }
 
-/// A rebalance just before the end is no failure: the group delivers the last records again.
+/// Takes the result of leaving the group, and turns an error about lost partitions into a warning. A rebalance just
+/// before the end is not a failure, because the group redelivers the last records.
 fn warn_if_lost(left: highwater_client::Result<()>) -> Result<(), Failure> {
     match left {
         Err(error) if error.kind() == highwater_client::Kind::Lost => eprintln!("highwater: {error}"),
@@ -157,7 +159,8 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
     Ok(builder.isolation(arguments.isolation()?).build().await?)
 }
 
-/// Applies the flags that win over a file of properties. Their defaults do not.
+/// Applies the group flags to a consumer builder. A flag overrides the properties file only if it differs from its
+/// default.
 fn with_flags(mut builder: ConsumerBuilder, group: &str, membership: &Membership, start: StartFrom) -> ConsumerBuilder {
     if let Some(id) = &membership.instance_id {
         builder = builder.instance_id(id);
@@ -181,17 +184,18 @@ struct GroupReader {
     gaps: Gaps,
 }
 
-/// What to commit once the next program has taken a record.
+/// The offset to commit once the next program in the pipeline has read a record.
 struct Receipt {
     topic: Arc<str>,
     partition: i32,
     next: OffsetAndMetadata,
 }
 
-/// Where each partition ended when this member got it.
+/// The records that a member with `--exit` must read: each partition up to the end offset that it had when it was first
+/// assigned.
 struct Backlog {
     client: Client,
-    /// Has the isolation of the member.
+    /// An admin client with the same isolation level as the consumer.
     admin: Admin,
     ends: BTreeMap<TopicPartition, i64>,
     /// When this member last had a partition, or started.
@@ -199,7 +203,8 @@ struct Backlog {
 }
 
 impl Backlog {
-    /// Whether all of it was read. A member without partitions waits for some, but not for ever: other members may have them all.
+    /// Whether every assigned partition was read up to its recorded end offset. A member without partitions waits for
+    /// an assignment only until a timeout, because other members may have them all.
     async fn is_read(&mut self, consumer: &Consumer) -> Result<bool, Failure> {
         let assigned = consumer.assignment();
         if assigned.is_empty() {

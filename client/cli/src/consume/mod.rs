@@ -211,12 +211,12 @@ impl Gaps {
     }
 }
 
-/// What all ways of reading stop at.
+/// The conditions that end `consume` in every mode: a number of records, a deadline and an idle timeout.
 struct Limits {
     /// Records that may still be printed.
     records: u64,
     deadline: Option<Instant>,
-    /// Each record moves the deadline to this much later.
+    /// The idle timeout of `--idle`. Each record resets the deadline to this long from now.
     idle: Option<Duration>,
 }
 
@@ -233,7 +233,8 @@ impl Limits {
         (MAX_POLL_RECORDS.min(records), wait.min(POLL_INTERVAL))
     }
 
-    /// Restarts the time of `--idle`. It does not run while records wait for a slow reader of the output.
+    /// Restarts the `--idle` timer. Time that records spend waiting for a slow reader of the output does not count as
+    /// idle.
     fn records_arrived(&mut self) {
         if let Some(idle) = self.idle {
             self.deadline = Some(Instant::now() + idle);

@@ -20,7 +20,8 @@ use super::{POLL_INTERVAL, Printer};
 use crate::failure::Failure;
 use crate::output;
 
-/// No event tells that a pipe was read. The pause between two looks at it begins with this, and doubles.
+/// The initial interval for polling whether the pipe was read, which no event signals. The interval doubles after each
+/// check.
 const FIRST_PAUSE: Duration = Duration::from_micros(50);
 /// The shortest pause that tokio's timers can measure.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(1);
@@ -32,7 +33,7 @@ pub(super) struct Outlet<T> {
     pipe: Option<Pipe>,
     /// Without a pipe: the running write, and its length.
     writing: Option<(JoinHandle<Result<(), Failure>>, usize)>,
-    /// The bytes from `buffer_start` on. It is emptied when all are written.
+    /// The output bytes from position `buffer_start` on. The buffer is cleared when all of them are written.
     buffer: Vec<u8>,
     buffer_start: u64,
     /// The position after the last written byte.
@@ -61,7 +62,8 @@ impl<T> Outlet<T> {
         }
     }
 
-    /// Adds a record to the next writes. After a failure, nothing of it is written.
+    /// Formats a record into the output buffer, and keeps its receipt. If formatting fails, no part of the record is
+    /// written.
     pub(super) async fn print(
         &mut self,
         printer: &mut Printer,
@@ -169,7 +171,8 @@ impl<T> Outlet<T> {
         }
     }
 
-    /// Writes to an output that may block at any time, so that the member can keep its locks meanwhile.
+    /// Writes the buffer on a blocking thread, for an output that is not a pipe and may block at any time. A share
+    /// group member can thus keep renewing its record locks during the write.
     async fn write_on_thread(&mut self) -> Result<(), Failure> {
         if self.writing.is_none() && !self.buffer.is_empty() {
             let bytes = std::mem::take(&mut self.buffer);

@@ -189,7 +189,7 @@ impl<'a> PartitionReader<'a> {
         Ok(builder.isolation(self.arguments.isolation()?).build().await?)
     }
 
-    /// Gives each partition without an end the one that it has now.
+    /// Sets the end offset of each partition that is read without an end to the partition's current end.
     async fn set_ends(&mut self) -> Result<(), Failure> {
         let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
@@ -268,7 +268,7 @@ impl<'a> PartitionReader<'a> {
         Ok(found)
     }
 
-    /// Continues with the other topics, if there are any.
+    /// Stops reading the topics that were deleted. Fails if nothing else is left to read.
     async fn finish_deleted_topics(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         for topic in self.topics() {
             let described = self.client.admin().describe_topic(&topic).await;

@@ -16,21 +16,22 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::platform::SendQueue;
 
-/// Linux's PIPE_BUF. A pipe with room takes this many bytes at once, without blocking.
+/// Linux's `PIPE_BUF`. A pipe that is writable accepts this many bytes at once, without blocking.
 pub(super) const ATOMIC_BYTES: usize = 4096;
 
 /// The writing end of a pipe. It stays in blocking mode, which it may share with standard error and other processes.
 /// So tokio only waits for it, and does not write to it.
 pub(super) struct Pipe {
     sender: Sender,
-    /// Only a socket has one.
+    /// Measures the unread bytes if the output is a Unix socket. It is `None` for a real pipe.
     send_queue: Option<SendQueue>,
     /// Whether a write has found that the reader closed a socket with unread bytes. The kernel says that only once.
     is_reset: AtomicBool,
 }
 
 impl Pipe {
-    /// Returns `None` for a file, a terminal or a network socket. Only Linux counts a pipe's bytes at its writing end.
+    /// Returns standard output as a pipe, or `None` if it is a file, a terminal or a network socket. Also returns
+    /// `None` on systems other than Linux, which cannot count a pipe's unread bytes at its writing end.
     pub(super) fn of_stdout() -> Option<Self> {
         if !cfg!(target_os = "linux") {
             return None;
@@ -77,7 +78,8 @@ impl Pipe {
         }
     }
 
-    /// Returns no event if a write would block. If the reader has closed the pipe, a write fails instead.
+    /// Polls the pipe for writability without waiting. The result is empty if a write would block. It is not empty if
+    /// the reader has closed the pipe, because a write then fails instead.
     fn events(&self) -> io::Result<PollFlags> {
         let mut polled = [PollFd::new(&self.sender, PollFlags::OUT)];
         retry_on_intr(|| poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })))?;

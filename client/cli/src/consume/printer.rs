@@ -14,14 +14,14 @@ use crate::format::Format;
 use crate::output;
 use crate::topic_codecs::TopicCodecs;
 
-/// Keys and values that do not decode, and are reported one by one on standard error.
+/// The maximum number of decoding failures of keys and values that are reported individually on standard error.
 const MAX_SHOWN_FAILURES: u64 = 100;
 
 pub(super) struct Printer {
     format: Option<Format>,
     output: Output,
     count: i64,
-    /// With `--decode`.
+    /// The codecs that decode keys and values, or `None` without `--decode`.
     codecs: Option<TopicCodecs>,
     failures: u64,
     /// Values that name a schema and were printed as bytes, in a format that cannot mark them. A key may only seem to name one.
@@ -55,7 +55,7 @@ impl Printer {
         self.count
     }
 
-    /// Fails if the output has a value that `--decode` left as bytes, and does not show that.
+    /// Fails if `--decode` had to leave values undecoded, and the output format cannot mark them.
     pub(super) fn check_all_decoded(&self) -> Result<(), Failure> {
         if self.undecoded_values == 0 {
             return Ok(());

@@ -17,7 +17,7 @@ pub(super) struct PartitionRange {
     pub(super) topic: String,
     pub(super) partition: i32,
     pub(super) begin: i64,
-    /// Without an end, records are awaited for ever.
+    /// The offset at which reading stops, or `None` to wait for new records indefinitely.
     pub(super) end: Option<i64>,
 }
 
@@ -141,7 +141,8 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
     Ok(selection)
 }
 
-/// Where reading stops. Records of a time that is over may come at any offset up to the end of the log.
+/// Returns the position at which reading a partition stops. For a range that ends at a time, this is the end of the
+/// log, because records with earlier timestamps may be at any offset.
 fn last_offset(end: Option<Position>) -> Position {
     match end {
         None | Some(Position::Time(_)) => Position::Latest,

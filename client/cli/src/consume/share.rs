@@ -20,7 +20,8 @@ use crate::{acl, output};
 const START_SETTING: &str = "share.auto.offset.reset";
 /// The setting that says whether a group gets the records of aborted transactions.
 const ISOLATION_SETTING: &str = "share.isolation.level";
-/// From this feature level on, the cluster gives our defaults to a group that our client creates.
+/// The feature level from which the cluster gives Highwater's own defaults to a share group that Highwater's client
+/// creates.
 const OWN_DEFAULTS_LEVEL: i16 = 17;
 /// How long `--exit` waits for records while the lag is not known.
 const UNKNOWN_LAG_WAIT: Duration = Duration::from_secs(5);
@@ -82,7 +83,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Rejects what only the group decides. Returns where to begin, if the arguments say that.
+/// Rejects an `--offset` range with an end, which a share group does not support. Returns the start position, if the
+/// arguments give one.
 fn check_arguments(arguments: &ConsumeArguments) -> Result<Option<Position>, Failure> {
     match arguments.offset {
         None => Ok(arguments.from_beginning.then_some(Position::Earliest)),
@@ -374,8 +376,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Adds records to the outlet, up to the first one that does not fit the format, or whose schema cannot be fetched.
-    /// Gives back that one and the rest, which no program has tried.
+    /// Queues records for output, up to the first one that does not fit the format or whose schema cannot be fetched.
+    /// That record and the rest are given back to the share group, since no program has tried to process them.
     async fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
         for (index, delivery) in records.iter().enumerate() {
             let printed = self.outlet.print(&mut self.printer, delivery.record.clone(), delivery.clone()).await;

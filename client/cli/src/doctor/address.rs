@@ -25,7 +25,8 @@ pub(super) struct Reached {
     pub(super) metadata: MetadataResponse,
 }
 
-/// Takes the steps to an address until one fails. That one is the last finding.
+/// Runs the connection checks for an address, and stops at the first failure, which is then the last finding. Also
+/// returns the connection if all checks pass.
 pub(super) async fn reach(prober: &Prober, address: &str, time_limit: Duration) -> (Vec<Finding>, Option<Reached>) {
     let mut findings = Vec::new();
     match steps(prober, address, time_limit, &mut findings).await {
@@ -86,7 +87,7 @@ async fn resolve(address: &str, time_limit: Duration, findings: &mut Vec<Finding
     Ok(candidates)
 }
 
-/// Returns at least one address.
+/// Resolves a host and port to socket addresses. Fails if there are none.
 async fn look_up(address: &str, time_limit: Duration) -> std::io::Result<Vec<SocketAddr>> {
     let candidates: Vec<SocketAddr> = timeout(time_limit, lookup_host(address)).await??.collect();
     if candidates.is_empty() {

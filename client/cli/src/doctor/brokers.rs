@@ -27,7 +27,7 @@ const NEEDED: [ApiKey; 7] = [
     ApiKey::OffsetFetch,
     ApiKey::OffsetCommit,
 ];
-/// A difference of clocks that is named: the default of `sasl.oauthbearer.clock.skew.seconds`.
+/// The clock skew from which `doctor` warns, in seconds: the default of `sasl.oauthbearer.clock.skew.seconds`.
 const NOTABLE_SKEW_S: i64 = 30;
 /// How far a timestamp may be ahead: the default of `message.timestamp.after.max.ms`.
 const REJECTED_SKEW_S: i64 = 3600;
@@ -80,7 +80,7 @@ pub(super) async fn advertised(
     brokers
 }
 
-/// Sums up the steps to a broker in one finding.
+/// Summarizes the connection checks for one broker's advertised address in a single finding.
 fn finding_for(
     broker: &Broker,
     all: &[Broker],
@@ -145,8 +145,8 @@ pub(super) async fn versions(first: &Reached, brokers: &ReachedBrokers) -> Optio
     Some(Finding::ok(Check::Versions, format!("the nodes support what this client needs ({})", ranges.join(", "))))
 }
 
-/// Returns what the brokers say about a lack of memory, which lets clients wait or closes their connections.
-/// Apache Kafka says nothing, and no broker does to a client that may not describe the cluster.
+/// Returns the brokers' warnings about low memory, which makes clients wait or closes their connections. Apache Kafka
+/// has no such warnings, and no broker sends them to a client that may not describe the cluster.
 pub(super) async fn memory(brokers: &ReachedBrokers) -> Vec<Finding> {
     let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
     let answers = join_all(brokers.values().map(|reached| reached.probe.call(&request, i16::MAX))).await;

@@ -2,13 +2,13 @@
 
 use crate::output;
 
-/// The result of a step.
+/// The result of one check by `doctor`.
 #[derive(Clone, Debug, serde::Serialize)]
 pub(super) struct Finding {
     pub(super) step: Check,
     pub(super) outcome: Outcome,
     pub(super) text: String,
-    /// What to change.
+    /// Advice on how to fix the problem.
     pub(super) advice: Option<String>,
 }
 
@@ -37,7 +37,7 @@ pub(super) enum Check {
 }
 
 impl Check {
-    /// Returns the word for it, in text and in JSON.
+    /// Returns the name of the check, as shown in text and in JSON.
     fn name(self) -> &'static str {
         match self {
             Self::Name => "name",
@@ -103,7 +103,8 @@ impl Finding {
     }
 }
 
-/// One line, and another for the advice. Brokers choose parts of both, which must not control a terminal.
+/// Formats the finding as one line, plus another for the advice. Both contain text from brokers, which must not be able
+/// to send control characters to the terminal.
 impl std::fmt::Display for Finding {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let outcome = match self.outcome {

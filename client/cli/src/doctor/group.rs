@@ -114,7 +114,8 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     Finding::ok(Check::Members, text)
 }
 
-/// `measured` is the lag, if the brokers measure it.
+/// Checks a group's committed offsets in a topic against the partitions' offset ranges. `measured` is the group's lag,
+/// if the brokers measure it.
 fn offsets(
     described: &GroupDescription,
     topic: &str,

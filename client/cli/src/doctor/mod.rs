@@ -94,7 +94,7 @@ async fn examine(prober: &Prober, builder: ClientBuilder, arguments: &DoctorArgu
     findings
 }
 
-/// Returns the problem of a client that may not consume from a resource, such as `topic:orders`.
+/// Returns the finding for a client that is not authorized to consume from a resource, such as `topic:orders`.
 fn denied(prober: &Prober, resource: &str) -> Finding {
     let user = prober.user().filter(|user| !user.is_empty());
     let access = format!("{} consume {}", acl::quoted(user.unwrap_or("USER")), acl::quoted(resource));

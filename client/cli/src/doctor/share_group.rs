@@ -68,7 +68,8 @@ fn offsets(group: &str, topic: &str, offsets: &[ShareGroupOffset]) -> Finding {
     }
 }
 
-/// Returns nothing if this client may not see the settings.
+/// Checks the dead-letter configuration of a share group. Returns `None` if this client may not read the group's
+/// settings.
 async fn letters(admin: &Admin, group: &str) -> Option<Finding> {
     let settings = admin.describe_group_configs(group).await.ok()?;
     let topic = settings.into_iter().find(|entry| entry.name == GROUP_TOPIC_SETTING)?.value.unwrap_or_default();

@@ -88,7 +88,8 @@ fn partitions_by_leader(topic: &MetadataResponseTopic) -> BTreeMap<i32, Vec<i32>
     led
 }
 
-/// Says what a client that has read a topic may do with it. `operations` is negative if the broker does not say.
+/// Reports that the client may read a topic, and whether it may also write to it. `operations` is the bit field of
+/// authorized operations, or negative if the broker did not report it.
 fn rights(name: &str, operations: i32) -> Finding {
     let may_write = operations & (1 << Operation::Write.number()) != 0;
     let write = if operations < 0 {
@@ -101,9 +102,9 @@ fn rights(name: &str, operations: i32) -> Finding {
     Finding::ok(Check::Rights, format!("this client may read {name}{write}"))
 }
 
-/// Asks for a topic, or for all, and creates none.
+/// Requests the metadata of one topic, or of all topics if `name` is `None`, without auto-creating any.
 pub(super) async fn metadata(broker: &Reached, name: Option<&str>) -> Result<Vec<MetadataResponseTopic>, Error> {
-    /// The first version with the rights of the client.
+    /// The first version of Metadata that can return the client's authorized operations.
     const WITH_RIGHTS: i16 = 8;
     let topic = name.map(|name| MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() });
     let request = MetadataRequest {

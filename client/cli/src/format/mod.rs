@@ -24,7 +24,7 @@ use std::io::IsTerminal;
 
 pub(crate) use read::InputFormat;
 
-/// Explains the language in `--help`.
+/// The `--help` text that explains the format string syntax.
 pub(crate) const HELP: &str = "\
 Formats:
   %t %k %v         topic, key, value (%s is the same as %v)
@@ -110,13 +110,14 @@ impl Piece {
 }
 
 impl Format {
-    /// Whether it has the key of a record, or its length.
+    /// Whether the format includes the record's key or the key's length.
     pub(crate) fn has_key(&self) -> bool {
         self.pieces.iter().any(|piece| piece.has_bytes_of(Part::Key) || piece.has_length_of(Part::Key))
     }
 }
 
-/// Explains `%T` at a terminal: in kcat it is the timestamp.
+/// Prints a hint at a terminal if the format uses `%T`, which is the length of the topic name here but the timestamp in
+/// kcat.
 pub(crate) fn hint(format: &Format) {
     let has_topic_length = format.pieces.iter().any(|piece| piece.has_length_of(Part::Topic));
     if has_topic_length && std::io::stderr().is_terminal() {

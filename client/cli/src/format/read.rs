@@ -19,11 +19,11 @@ const MAX_BYTES: usize = 256 << 20;
 /// Digits of the longest number, including its sign.
 const MAX_DIGITS: usize = 20;
 
-/// A format that is known to say where each part of a record ends.
+/// A format string that was validated for input: it determines where each part of a record ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct InputFormat {
     pieces: Vec<Piece>,
-    /// In text, CRLF is read where the format has LF.
+    /// Whether the input is text, in which CRLF is accepted wherever the format has LF.
     is_text: bool,
     /// Whether an empty line cannot be a record.
     skips_empty_lines: bool,
@@ -420,9 +420,10 @@ fn with_cr(end: &[u8]) -> Vec<u8> {
     found
 }
 
-/// Reads a time. It may contain the text that ends it, as often as a sample in the same format does.
+/// Reads the text of a timestamp in a strftime format, up to the delimiter `end`. The timestamp may itself contain the
+/// delimiter, as many times as a sample time in that format does.
 fn timed(format: &str, end: Option<&[u8]>, is_text: bool, source: &mut impl BufRead) -> Result<Vec<u8>, String> {
-    /// 2026-11-24 at noon. No part of it is padded.
+    /// A sample time, 2026-11-24 at noon, in which no field needs padding.
     const SAMPLE: i64 = 1_795_521_600_000;
     let mut text = until(end, is_text, source)?;
     let Some(end) = end.filter(|end| !end.is_empty()) else { return Ok(text) };

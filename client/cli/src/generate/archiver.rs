@@ -13,7 +13,8 @@ use super::{HIDDEN_FROM_SERVICE, fill, image, label, word};
 use crate::archive::ArchiveArguments;
 use crate::failure::Failure;
 
-/// Kubernetes takes 63 characters for a label, and the secret for TLS adds four.
+/// The maximum length of an archiver's name. Kubernetes allows 63 characters in a label, and the name of the TLS secret
+/// adds four.
 const NAME_LENGTH: usize = 59;
 /// The flags that name a file, and what a container takes instead.
 const FILE_FLAGS: [(&str, &str); 5] = [
@@ -63,7 +64,7 @@ enum System {
     Kubernetes,
 }
 
-/// Returns the file.
+/// Generates the systemd unit, compose file or Kubernetes manifest that runs an archiver.
 pub(super) fn archiver(arguments: &ArchiverArguments) -> Result<String, Failure> {
     let ArchiverArguments { system, name, image, namespace, service_account, archive } = arguments;
     if *system != System::Kubernetes && (namespace.is_some() || service_account.is_some()) {
@@ -132,7 +133,7 @@ impl Typed {
         Ok(Self { command, matches })
     }
 
-    /// Returns what was typed for the arguments that `is_meant` chooses.
+    /// Returns the command-line values of the arguments for which `is_meant` returns true.
     fn values(&self, is_meant: impl Fn(&clap::Arg) -> bool) -> Vec<&str> {
         let ids = self
             .command
@@ -237,7 +238,8 @@ fn default_name(topic: &str) -> String {
     format!("{name:.NAME_LENGTH$}").trim_end_matches('-').to_owned()
 }
 
-/// Returns the arguments of `highwater`. All three systems replace variables in them, and read `$$` as `$`.
+/// Formats the arguments of `highwater archive`, quoted for the target system. systemd, Compose and Kubernetes all
+/// expand variables in them, and read `$$` as `$`.
 fn command(archive: &[String], system: System) -> String {
     let words = std::iter::once("archive").chain(archive.iter().map(String::as_str));
     if system != System::Systemd {

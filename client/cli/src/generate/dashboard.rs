@@ -147,7 +147,7 @@ pub(super) fn dashboard() -> Value {
     })
 }
 
-/// `position` is its index in [`NUMBERS`].
+/// Returns the Grafana panel that shows a single number. `position` is its index in [`NUMBERS`].
 fn number_panel(position: usize, title: &str, query: &str, is_alarm: bool) -> Value {
     let width = COLUMNS / NUMBERS.len();
     let steps = if is_alarm {
@@ -164,7 +164,7 @@ fn number_panel(position: usize, title: &str, query: &str, is_alarm: bool) -> Va
     })
 }
 
-/// `position` is its index in [`CHARTS`].
+/// Returns the Grafana panel that shows a chart. `position` is its index in [`CHARTS`].
 fn chart_panel(position: usize, title: &str, unit: &str, query: &str, legend: &str) -> Value {
     let id = NUMBERS.len() + position + 1;
     let width = COLUMNS / CHARTS_PER_ROW;
@@ -180,12 +180,12 @@ fn chart_panel(position: usize, title: &str, unit: &str, query: &str, legend: &s
     })
 }
 
-/// Refers to the Prometheus that the viewer chooses.
+/// Returns a reference to the Prometheus data source that the viewer selects in the dashboard.
 fn data_source() -> Value {
     json!({ "type": "prometheus", "uid": "${source}" })
 }
 
-/// Adds the job to the selector of a query.
+/// Adds the label matcher `job="$job"` to each selector of a PromQL query.
 fn of_job(query: &str) -> String {
     query.replace('{', "{job=\"$job\",").replace(",}", "}")
 }

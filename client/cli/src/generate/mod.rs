@@ -337,7 +337,7 @@ fn label(limit: usize) -> impl Fn(&str) -> Result<String, String> + Clone {
     }
 }
 
-/// Parses the size of a volume, also as Kubernetes writes it, and returns it so.
+/// Parses the size of a volume, such as `100GiB` or `100Gi`, and returns it as a Kubernetes quantity.
 fn quantity(text: &str) -> Result<String, String> {
     let text = text.trim();
     let size = if text.ends_with('i') { format!("{text}B") } else { text.to_owned() };

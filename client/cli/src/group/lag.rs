@@ -18,11 +18,11 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
 
-/// Groups whose offsets are requested at the same time.
+/// The maximum number of groups whose offsets are requested concurrently.
 const CONCURRENT_REQUESTS: usize = 16;
-/// A cluster without this topic has never had a transaction.
+/// Kafka's transaction state topic. A cluster without it has never had a transaction.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
-/// The field `fault` of an offset that the log has not reached.
+/// The value of the JSON field `fault` for a committed offset that is beyond the end of the log.
 const BEYOND_END: &str = "beyond_end";
 
 /// Arguments of `group lag`.
@@ -147,7 +147,8 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
     output::line(&format!("{} behind{}", wording::count(records, "record"), details.collect::<String>()))
 }
 
-/// Apache Kafka does not know the request, and has no delayed records.
+/// Returns the number of delayed records of a share group in each partition. The map is empty for Apache Kafka, which
+/// has no delayed records and does not support the request.
 async fn delayed_records(admin: &Admin, group: &str) -> Result<BTreeMap<TopicPartition, i64>, Error> {
     match admin.delayed_records(group).await {
         Err(error) if subscription::is_absent(&error) => Ok(BTreeMap::new()),
@@ -213,7 +214,7 @@ fn warn_of_skipping(group: &str, beyond_end: usize) {
     }
 }
 
-/// What the list of all groups needs to know of one.
+/// A group's offsets and its partitions without an offset, as needed to list the lag of all groups.
 struct Progress {
     offsets: Offsets,
     /// The partitions that members have, and in which the group has no offset.
@@ -244,18 +245,20 @@ impl Progress {
         total
     }
 
-    /// Counts all records of the partitions without an offset as unread.
+    /// Returns an upper bound on the group's lag, counting all records of assigned partitions without a committed
+    /// offset as unread.
     fn largest_possible_lag(&self, logs: &LogOffsets) -> i64 {
         let unread: i64 = self.uncommitted.iter().filter_map(|partition| logs.lag(partition, 0)).sum();
         self.offsets.total(logs).records + unread
     }
 }
 
-/// The offsets of a group. It has only one of the two kinds.
+/// The offsets of a group: committed offsets for a consumer group, or share offsets for a share group.
 #[derive(Default)]
 struct Offsets {
     committed: Vec<CommittedOffset>,
-    /// Records after the start of a share group may be done, so only its coordinator knows the lag.
+    /// A share group's offsets and lag by partition. Records after its start offset may already be acknowledged, so
+    /// only the coordinator can compute the lag.
     shared: BTreeMap<(String, i32), ShareGroupOffset>,
 }
 
@@ -301,7 +304,7 @@ struct TotalLag {
     records: i64,
     /// Partitions whose lag is unknown.
     unknown: usize,
-    /// Partitions in which its offset is above the end of the log.
+    /// The number of partitions in which the group's offset is beyond the end of the log.
     beyond_end: usize,
 }
 
@@ -309,9 +312,10 @@ struct TotalLag {
 #[derive(Default)]
 struct LogOffsets {
     ranges: BTreeMap<(String, i32), (i64, i64)>,
-    /// The lag of offsets, as the leaders have measured it.
+    /// The lag as measured by the partition leaders, keyed by partition and committed offset.
     measured: BTreeMap<((String, i32), i64), i64>,
-    /// For brokers that do not measure it: Apache Kafka, and older releases.
+    /// The last records of partitions, read to count the lag on brokers that do not measure it: Apache Kafka and older
+    /// releases.
     tails: Tails,
 }
 
@@ -369,7 +373,8 @@ impl LogOffsets {
         self.ranges.get(partition).map(|(_, end)| *end)
     }
 
-    /// The ends were read after the offsets, so only a log that has lost records, or a wrong commit, leads to this.
+    /// Whether a committed offset is beyond the end of the log. The end offsets were fetched after the committed
+    /// offsets, so this is no race: the log has lost records, or the commit was wrong.
     fn is_beyond_end(&self, partition: &(String, i32), offset: i64) -> bool {
         self.end(partition).is_some_and(|end| offset > end)
     }

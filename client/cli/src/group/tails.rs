@@ -18,7 +18,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 type TopicAndPartition = (String, i32);
 
-/// The tails that could be read.
+/// The offsets of the last records of each partition that could be read. They give an exact lag where the difference
+/// between two offsets would not.
 #[derive(Default)]
 pub(super) struct Tails(BTreeMap<TopicAndPartition, Tail>);
 
@@ -29,7 +30,7 @@ struct Tail {
 }
 
 impl Tails {
-    /// Reads those of the ranges that are short and have no open transaction.
+    /// Reads the records in each of the given offset ranges that is short and has no open transaction.
     pub(super) async fn read(client: &Client, ranges: impl Iterator<Item = (TopicAndPartition, Range<i64>)>) -> Self {
         let mut wanted = BTreeMap::new();
         for (partition, range) in ranges.filter(|(_, range)| (1..=MAX_OFFSETS).contains(&(range.end - range.start))) {

@@ -8,7 +8,8 @@ use serde_json::value::RawValue;
 
 use super::MAX_BYTES;
 
-/// Returns the next element on one line. Arrays may follow each other.
+/// Reads the next element of a JSON array, and returns it as JSON on a single line. The input may contain several
+/// arrays in a row.
 pub(super) fn element(is_in_array: &mut bool, source: &mut impl BufRead) -> Result<Option<Vec<u8>>, String> {
     while !*is_in_array {
         match skip_spaces(source)? {
@@ -43,7 +44,8 @@ pub(super) fn element(is_in_array: &mut bool, source: &mut impl BufRead) -> Resu
     Ok(Some(compact(&text).into_bytes()))
 }
 
-/// Returns an element, its length and the comma or bracket after it, if the buffer has all. That is quicker than byte by byte.
+/// Parses an array element that is completely in the buffer, which is faster than reading byte by byte. Returns the
+/// element, its length in the buffer, and the comma or bracket after it.
 fn buffered_element(buffer: &[u8]) -> Option<(Vec<u8>, usize, u8)> {
     let mut elements = serde_json::Deserializer::from_slice(buffer).into_iter::<&RawValue>();
     let json = compact(elements.next()?.ok()?.get()).into_bytes();
@@ -52,7 +54,7 @@ fn buffered_element(buffer: &[u8]) -> Option<(Vec<u8>, usize, u8)> {
     Some((json, length, end))
 }
 
-/// Returns the next byte, and leaves it.
+/// Skips whitespace, and returns the next byte without consuming it.
 fn skip_spaces(source: &mut impl BufRead) -> Result<Option<u8>, String> {
     loop {
         match source.fill_buf().map_err(|error| error.to_string())?.first().copied() {
@@ -62,7 +64,8 @@ fn skip_spaces(source: &mut impl BufRead) -> Result<Option<u8>, String> {
     }
 }
 
-/// Returns an element with the comma or bracket after it. A parser would swallow the one after a number.
+/// Reads an array element byte by byte, including the comma or bracket after it. A JSON parser is not used, because it
+/// would swallow the separator after a number.
 fn up_to_separator(source: &mut impl BufRead) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let mut depth = 0_usize;

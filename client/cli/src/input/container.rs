@@ -8,11 +8,11 @@ use flate2::bufread::MultiGzDecoder;
 enum Container {
     Gzip,
     Zstd,
-    /// Its name.
+    /// A file format that is recognized but not supported, with its name.
     Unreadable(&'static str),
 }
 
-/// None of them is the start of a text.
+/// The magic bytes at the start of compressed and other binary file formats. No text file begins with any of them.
 const MARKS: [(&[u8], Container); 14] = [
     (b"\x1f\x8b\x08", Container::Gzip),
     (b"\x28\xb5\x2f\xfd", Container::Zstd),
@@ -29,9 +29,9 @@ const MARKS: [(&[u8], Container); 14] = [
     (b"\x04\x22\x4d\x18", Container::Unreadable("LZ4")),
     (b"\xff\x06\0\0sNaPpY", Container::Unreadable("Snappy")),
 ];
-/// Where the header of a tar file has its mark.
+/// The offset of the magic string `ustar` in the header of a tar file.
 const TAR_MARK_AT: usize = 257;
-/// A download may have compressed a compressed file.
+/// The maximum number of nested compression layers. A download may have compressed a file that was already compressed.
 const MAX_LAYERS: usize = 2;
 
 /// Returns the content of a compressed file, and any other text as it is.
@@ -58,7 +58,8 @@ pub(super) fn unpacked(mut source: Box<dyn BufRead>) -> Result<Box<dyn BufRead>>
     Err(Error::other(format!("it is compressed more than {MAX_LAYERS} times: unpack it first")))
 }
 
-/// Names the formats that begin as a text may.
+/// Detects the binary formats whose first bytes could also begin a text file (bzip2, ORC, zlib, tar), and returns the
+/// format's name.
 fn other_container(head: &[u8]) -> Option<&'static str> {
     match head {
         [b'B', b'Z', b'h', _, rest @ ..] if rest.starts_with(b"1AY&SY") => Some("bzip2"),
@@ -68,7 +69,8 @@ fn other_container(head: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// Waits for no more bytes than may belong to a mark: someone may be typing the rest.
+/// Reads the start of the input, but only while it could still be a format's magic bytes. Waiting for more would block
+/// if a person is typing the input.
 fn read_head(source: &mut dyn BufRead) -> Result<Vec<u8>> {
     let mut head = Vec::new();
     while MARKS.iter().any(|(mark, _)| mark.len() > head.len() && mark.starts_with(&head)) {

@@ -13,18 +13,19 @@ use crate::failure::Failure;
 use crate::progress::Progress;
 
 const BUFFER_BYTES: usize = 64 << 10;
-/// The start of a pipe from which its encoding is detected.
+/// The number of bytes at the start of a pipe from which its encoding is detected.
 const PIPE_HEAD_BYTES: u64 = 1 << 20;
 
 pub(crate) struct InputFile {
     pub(crate) name: Arc<str>,
-    /// `None` is standard input.
+    /// The path of the file, or `None` for standard input.
     path: Option<PathBuf>,
-    /// Where a regular file begins. Another program may have read a part of standard input.
+    /// The position at which reading starts, or `None` if this is not a regular file. It can be above 0 if another
+    /// program has read a part of standard input.
     start: Option<u64>,
-    /// The bytes of a regular file from there on, before any decompression.
+    /// The size of a regular file from the start position on, before any decompression.
     pub(crate) bytes: Option<u64>,
-    /// Counts the bytes of the next readings.
+    /// The progress indicator that counts the bytes read after each subsequent `open`.
     pub(crate) progress: Progress,
 }
 
@@ -32,7 +33,8 @@ pub(crate) struct InputFile {
 struct CountedFile(File, Progress);
 
 impl InputFile {
-    /// `-` is standard input. This does not open a file, since a named pipe would wait for its writer.
+    /// Looks up an input file, where `-` is standard input. It does not open the file, because opening a named pipe
+    /// would block until it has a writer.
     pub(crate) fn find(path: &Path) -> std::result::Result<Self, Failure> {
         if path.as_os_str() == "-" {
             let mut stdin = standard_input()?;
@@ -54,7 +56,8 @@ impl InputFile {
         self.start.is_some()
     }
 
-    /// Text is decompressed, and decoded by its byte-order mark.
+    /// Opens the file at its start. With `is_text`, the content is decompressed, and decoded according to its
+    /// byte-order mark.
     pub(super) fn open(&self, is_text: bool) -> Result<Box<dyn BufRead>> {
         let mut file = self.path.as_ref().map_or_else(standard_input, File::open)?;
         if let Some(start) = self.start {

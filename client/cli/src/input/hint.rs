@@ -4,10 +4,11 @@ use serde::de::IgnoredAny;
 
 use super::table::SEPARATORS;
 
-/// How many lines of a file get a look.
+/// The number of lines at the start of a file that are inspected for hints.
 const LINES: u64 = 20;
 
-/// It gives one hint at most.
+/// Inspects the first lines of a file, and suggests a better input option if one seems to fit. It gives at most one
+/// hint.
 #[derive(Default)]
 pub(super) struct Hinter {
     is_done: bool,
@@ -22,7 +23,8 @@ struct CsvHeader {
 }
 
 impl Hinter {
-    /// Returns what the file looks like, and what to do.
+    /// Inspects one line of a file. Returns a hint with the format that the file seems to have and the option to use,
+    /// if there is one.
     pub(super) fn look_at(&mut self, file: &str, number: u64, line: &[u8]) -> Option<&'static str> {
         const CSV: &str = "CSV: --input csv sends its rows as JSON objects";
         if self.is_done || number > LINES {

@@ -32,7 +32,7 @@ pub(crate) fn read_file(path: &Path) -> Result<String, Failure> {
     highwater_text::file::read_at_most(path, MAX_DOCUMENT_BYTES).map_err(|error| unreadable(path, &error))
 }
 
-/// Reads standard input like such a file.
+/// Reads all of standard input as a text document, in any encoding that editors and Windows use.
 pub(crate) fn read_standard_input() -> Result<String, Failure> {
     let mut bytes = Vec::new();
     std::io::stdin().take(MAX_DOCUMENT_BYTES + 1).read_to_end(&mut bytes)?;
@@ -52,7 +52,7 @@ pub(crate) fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
 /// How the input is divided into records.
 #[derive(Clone, Debug)]
 pub(crate) enum Layout {
-    /// In text a line ends with LF or CRLF, otherwise with LF.
+    /// One record per line. With `is_text`, a line ends with LF or CRLF; otherwise only with LF.
     Lines {
         is_text: bool,
     },
@@ -84,7 +84,7 @@ impl Layout {
     }
 }
 
-/// One reading of a file.
+/// One pass over an input file, which yields its records.
 pub(crate) struct Input {
     name: Arc<str>,
     layout: Layout,
@@ -94,10 +94,10 @@ pub(crate) struct Input {
     is_in_array: bool,
     /// Whether empty lines were skipped.
     has_empty_lines: bool,
-    /// For CSV, it has taken over the source.
+    /// The CSV reader, which owns the source. It is `None` for other layouts.
     table: Option<Table>,
     hinter: Hinter,
-    /// Whether an earlier reading has given the warnings.
+    /// Whether warnings are suppressed, because an earlier pass over the file has printed them.
     is_silent: bool,
 }
 
@@ -126,7 +126,7 @@ pub(crate) fn open_text(path: &Path) -> Result<(String, Box<dyn BufRead>), Failu
 pub(crate) struct Records<'a> {
     pub(crate) file: InputFile,
     layout: &'a Layout,
-    /// For CSV, from the first reading on.
+    /// How to read a CSV file, as detected during the first pass. It is `None` before that and for other layouts.
     pub(crate) plan: Option<Plan>,
     is_quiet: bool,
     was_read: bool,
@@ -137,7 +137,7 @@ impl<'a> Records<'a> {
         Ok(Self { file: InputFile::find(path)?, layout, plan: None, is_quiet, was_read: false })
     }
 
-    /// Begins at the first record. Only the first reading gives warnings.
+    /// Starts a pass over the file from its first record. Only the first pass prints warnings.
     pub(crate) fn read(&mut self) -> Result<Input, Failure> {
         let input = self.open().map_err(|error| self.file.failure(&error))?;
         Ok(Input { is_silent: std::mem::replace(&mut self.was_read, true), ..input })

@@ -5,9 +5,9 @@ use std::io::{BufRead, Cursor, Error, Read, Result};
 use encoding_rs::Encoding;
 use highwater_text::encoding::decoded;
 
-/// The size from which a sample gets no more lines. The detector is too slow for all of a large file.
+/// The sample for detecting an encoding stops growing at this size. The detector is too slow for all of a large file.
 const SAMPLE_BYTES: usize = 128 << 10;
-/// Sampling ends at a longer line.
+/// The maximum length of a line while sampling for encoding detection. Sampling stops at a longer line.
 const MAX_LINE_BYTES: usize = 16 << 20;
 
 /// Decodes a stream by its byte-order mark, and removes the mark. A stream without a mark is returned unchanged.

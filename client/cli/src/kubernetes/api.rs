@@ -15,7 +15,7 @@ use crate::password;
 /// Where a pod finds the token of its service account, and the CA of the API.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// Kubernetes stores no object that is nearly as large.
+/// The maximum size of a response from the Kubernetes API. Kubernetes stores no object that is nearly as large.
 const MAX_OBJECT_BYTES: usize = 8 << 20;
 
 pub(super) struct KubernetesApi {
@@ -57,7 +57,8 @@ impl KubernetesApi {
         self.send(Method::PATCH, path, patch.to_string().into()).await.map(drop)
     }
 
-    /// Returns `None` if the object is gone, or fails a precondition.
+    /// Sends a request to the Kubernetes API, and returns the JSON response. Returns `None` if the object does not
+    /// exist or a precondition fails.
     async fn send(&self, method: Method, path: &str, body: Bytes) -> Result<Option<Value>, Failure> {
         let url = format!("{}{path}", self.url);
         let failed = |why: &dyn std::fmt::Display| Failure::error(format!("{method} {url}: {why}"));

@@ -11,12 +11,13 @@ use serde_json::Value;
 use super::api::KubernetesApi;
 use crate::failure::Failure;
 
-/// An annotation of the list of nodes.
+/// The annotation on the node list's ConfigMap which records that the cluster has formed, so that its pods have data.
 const HAS_FORMED: &str = "highwater/has-formed";
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How long to watch outdated pods that are not ready. After that, they are left to the rollout.
 const WATCH_TIME: Duration = Duration::from_secs(120);
-/// A StatefulSet gives a pod its old values again while enough others have them, so one deletion may not do, and none may.
+/// The maximum number of times that one outdated pod is deleted. A StatefulSet recreates a pod with its old values
+/// while enough other pods have them, so one deletion may not be enough, and deleting may never help.
 const MAX_DELETIONS: u32 = 3;
 
 pub(super) async fn run(api: &KubernetesApi, namespace: &str, name: &str) -> Result<(), Failure> {
@@ -63,8 +64,8 @@ async fn delete_broken_pods(api: &KubernetesApi, namespace: &str, name: &str) ->
     Ok(())
 }
 
-/// Deletes the pods that have no host. If the anti-affinity of an old pod has kept them out, the scheduler would try them again only
-/// after five minutes.
+/// Deletes the unscheduled pods, so that they are recreated and scheduled at once. If the anti-affinity of an old pod
+/// has blocked them, the scheduler would retry only after five minutes.
 async fn schedule_again(api: &KubernetesApi, rollout: &Rollout) -> Result<(), Failure> {
     for (path, pod) in rollout.pods.iter().filter(|(_, pod)| pod["spec"]["nodeName"].is_null()) {
         api.delete_unchanged(path, pod).await?;
@@ -75,7 +76,7 @@ async fn schedule_again(api: &KubernetesApi, rollout: &Rollout) -> Result<(), Fa
 /// A StatefulSet with its pods.
 struct Rollout {
     set: Value,
-    /// By their paths in the API.
+    /// The StatefulSet's pods, by their paths in the API.
     pods: BTreeMap<String, Value>,
     /// The ConfigMap with the list of nodes.
     node_list: Value,
@@ -123,7 +124,8 @@ impl Rollout {
             && !self.may_be_catching_up(pod)
     }
 
-    /// An old list of nodes matters only before a cluster has formed, because the nodes then wait for all that it names.
+    /// Whether a pod has an old revision, or an old node list while the cluster has not formed yet. An old list matters
+    /// only then, because the nodes wait for all nodes on it.
     fn is_outdated(&self, pod: &Value) -> bool {
         *revision(pod) != self.set["status"]["updateRevision"] || (!self.has_formed() && self.has_old_list(pod))
     }
@@ -155,7 +157,7 @@ fn revision(pod: &Value) -> &Value {
     &pod["metadata"]["labels"]["controller-revision-hash"]
 }
 
-/// Kubernetes leaves out empty arrays.
+/// Iterates over a JSON array. A missing array counts as empty, because Kubernetes omits empty arrays.
 fn elements(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }

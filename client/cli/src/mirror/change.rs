@@ -171,7 +171,8 @@ pub(super) async fn alter(AlterArguments { change, unset }: AlterArguments) -> R
     output::changed(target.json, &object, &format!("{verb} {names} of {}", target.subject(&[])))
 }
 
-/// An address comes with all its properties, so those that it lacks now are removed.
+/// Marks a mirror's stored client properties for removal if their address is set again without them. An address is
+/// always given together with all its properties.
 fn remove_old_properties(settings: &mut MirrorSettings, mirror: &Mirror) {
     for setting in mirror.settings.iter().filter(|setting| !setting.is_default) {
         if setting.name.split_once('.').is_some_and(|(side, _)| settings.contains_key(side)) {

@@ -21,7 +21,8 @@ pub(super) fn warn(findings: &[MirrorFinding]) {
     }
 }
 
-/// Prints all findings to standard error, since a promotion ends them. A mirror that cannot be described must still be promotable.
+/// Prints all findings of a mirror to standard error, because they disappear with its promotion. Errors are ignored: a
+/// mirror that cannot be described must still be promotable.
 pub(super) async fn print_before_promotion(admin: &Admin, name: &str) {
     let Ok(mirror) = admin.describe_mirror(name).await else { return };
     for finding in &mirror.findings {

@@ -10,7 +10,7 @@ use super::{Target, findings};
 use crate::failure::Failure;
 use crate::output;
 
-/// Prints the whole plan for a dry run. Otherwise only its sum and its warnings are of interest.
+/// Prints the plan of a new mirror: in full for a dry run, and otherwise only its totals and warnings.
 pub(super) fn print(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Result<(), Failure> {
     if target.json {
         return output::object(&object(target, plan, dry_run));

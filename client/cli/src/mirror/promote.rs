@@ -17,7 +17,7 @@ use crate::{confirm, output};
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How often to say what the promotion waits for.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
-/// How long an interrupted command asks whether the promotion was recorded.
+/// The timeout for checking whether the promotion was recorded, after the command was interrupted.
 const LAST_LOOK: Duration = Duration::from_secs(5);
 
 /// Arguments of `mirror promote`.
@@ -83,7 +83,8 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Says on which side of the point of no return the command was interrupted.
+/// Tells the user after an interruption whether the promotion was already recorded, in which case the cluster will
+/// finish it.
 async fn report_interruption(arguments: &PromoteArguments) {
     let subject = arguments.target.subject(&arguments.topics);
     let status = format!("`highwater mirror status {}`", output::escaped(&arguments.target.name));
@@ -108,7 +109,7 @@ fn has_begun_promotion(topic: &MirroredTopic) -> bool {
     matches!(topic.state(), MirroredTopicState::Promoting | MirroredTopicState::Promoted)
 }
 
-/// Returns the end of a question that says what a forced promotion loses.
+/// Describes what a forced promotion would lose, as a clause to append to the confirmation prompt.
 pub(super) async fn loss(admin: &Admin, target: &Target, topics: &[String]) -> Result<String, Failure> {
     let mut mirror = admin.describe_mirror(&target.name).await?;
     mirror.topics.retain(|topic| !topic.is_promoted() && (topics.is_empty() || topics.contains(&topic.name)));
@@ -202,7 +203,7 @@ fn end_row(end: &PartitionEnd) -> Vec<String> {
     ]
 }
 
-/// Says what happened, and returns the exit status.
+/// Prints the outcome of a promotion, and returns the result that determines the exit status.
 fn check_outcome(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Failure> {
     let PromoteArguments { target, topics, dry_run, force, .. } = arguments;
     let subject = target.subject(topics);

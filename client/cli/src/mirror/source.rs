@@ -19,12 +19,13 @@ use crate::failure::Failure;
 use crate::password;
 use crate::registry::RegistryFlags;
 
-/// The settings with the addresses. The names of their client properties begin with these and a dot.
+/// The mirror setting with the source's address. The names of the source's client properties begin with this name and a
+/// dot.
 pub(super) const SOURCE: &str = "source";
 pub(super) const REGISTRY: &str = "registry";
 const PASSWORD_VARIABLE: &str = "HIGHWATER_SOURCE_PASSWORD";
 const BASIC_LOGIN: &str = "basic.auth.user.info";
-/// The longest string of the protocol.
+/// The maximum length of a setting's value, which is that of a string in the Kafka protocol.
 const MAX_VALUE_BYTES: usize = i16::MAX as usize;
 
 /// Settings of a mirror. `None` removes one.
@@ -55,7 +56,7 @@ pub(super) struct SourceFlags {
     source_iam: bool,
 }
 
-/// The address may have a password.
+/// Omits all fields, because the address may contain a password.
 impl std::fmt::Debug for SourceFlags {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         to.debug_struct("SourceFlags").finish_non_exhaustive()
@@ -95,7 +96,8 @@ impl SourceFlags {
         Ok(settings)
     }
 
-    /// Connects to the source of a mirror. The mirror has what the arguments leave open, except for secrets.
+    /// Connects to the source cluster of a mirror. Options that the arguments do not give are taken from the mirror's
+    /// settings, except for secrets.
     pub(super) async fn connect(&self, mirror: &Mirror) -> Result<Client, Failure> {
         let address = mirror.setting(SOURCE).map(|address| ("bootstrap.servers".to_owned(), address.to_owned()));
         let mut properties = Vec::from_iter(address);
@@ -148,7 +150,8 @@ impl SourceFlags {
         ClientProperties::read(self.source_config.as_deref(), &[])
     }
 
-    /// Flags win over the properties. The builder has no login with a token: the properties for that come beside it.
+    /// Returns a client builder for the source cluster, with flags overriding `properties`. Token authentication is not
+    /// configured on the builder; its properties are returned separately.
     fn builder(&self, properties: &[(String, String)]) -> Result<(ClientBuilder, Vec<(String, String)>), Failure> {
         let property = |name: &str| properties.iter().rfind(|(key, _)| key == name).map(|(_, value)| value);
         let Some(address) = self.source.as_ref().or(property("bootstrap.servers")) else {
@@ -204,7 +207,8 @@ pub(super) fn check_lengths(settings: &MirrorSettings) -> Result<(), Failure> {
     Err(Failure::Usage(format!("{name} would be longer than the limit of {MAX_VALUE_BYTES} bytes: {advice}")))
 }
 
-/// Lets the settings of a login with a token be checked without getting one.
+/// Adds a dummy token provider, so that the settings for token authentication can be validated without fetching a
+/// token.
 fn with_stand_in(builder: ClientBuilder) -> ClientBuilder {
     builder.sasl(Sasl::token(async || Err::<String, _>("this command has none")))
 }
@@ -213,7 +217,8 @@ fn about_source(error: highwater_client::Error) -> Failure {
     Failure::from(error).about("the source")
 }
 
-/// Returns the password in a file, or else finds one for a user who lacks it.
+/// Reads the source's password from `file`. Without a file, takes the password of `user` from the environment or
+/// prompts for it, and returns `None` if there is no user.
 fn read_password(file: Option<&Path>, user: Option<&String>) -> Result<Option<String>, Failure> {
     if let Some(file) = file {
         return password::read(file).map(Some);

@@ -13,16 +13,18 @@ use crate::failure::Failure;
 type Properties = Vec<(String, String)>;
 
 const JAAS: &str = "sasl.jaas.config";
-/// Our names, with Java's for the property and for the option of its login module.
+/// For each OAuth property: Highwater's name, Java's property name, and the option name in Java's login module.
 const JAVA_NAMES: [(&str, &str, &str); 3] = [
     (CLIENT_ID, "sasl.oauthbearer.client.credentials.client.id", "clientId"),
     (CLIENT_SECRET, "sasl.oauthbearer.client.credentials.client.secret", "clientSecret"),
     (SCOPE, SCOPE, "scope"),
 ];
-/// Options that would log in as somebody else, or that the source would need.
+/// Login module options that are unsupported and cannot be ignored, because they select another identity or send
+/// extensions that the source may require.
 const UNSUPPORTED_OPTIONS: [&str; 3] = ["awsRoleArn", "awsProfileName", "extension_"];
 
-/// Returns the properties that a mirror stores for its tokens. There are none if it logs in otherwise.
+/// Returns the properties that a mirror stores for token authentication at its source. They are empty for other kinds
+/// of authentication.
 pub(super) fn properties(given: &[(String, String)], address: &str, asks_iam: bool) -> Result<Properties, Failure> {
     let property = |name: &str| given.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.clone());
     let names_iam = given.iter().any(|(key, value)| {
@@ -58,7 +60,8 @@ pub(super) fn properties(given: &[(String, String)], address: &str, asks_iam: bo
     Ok(properties)
 }
 
-/// Returns the login of this command, if the properties are those of one with a token.
+/// Returns the SASL configuration with which this command authenticates at the source, or `None` if the properties do
+/// not describe token authentication.
 pub(super) fn login(properties: &[(String, String)], ca_pem: Option<String>) -> Result<Option<Sasl>, Failure> {
     let property = |name: &str| properties.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone());
     let Some(token) = SourceToken::of_properties(property).map_err(Failure::Usage)? else { return Ok(None) };
@@ -70,7 +73,8 @@ pub(super) fn login(properties: &[(String, String)], ca_pem: Option<String>) -> 
         .map_err(Failure::Usage)
 }
 
-/// The names of MSK end with `.kafka.REGION.amazonaws.com` or `.kafka-serverless.REGION.amazonaws.com`.
+/// Extracts the AWS region from an MSK address, which ends with `.kafka.REGION.amazonaws.com` or
+/// `.kafka-serverless.REGION.amazonaws.com`.
 fn region_in(address: &str) -> Option<String> {
     let address = address.to_ascii_lowercase();
     let (before, _) = address.split_once(".amazonaws.com")?;

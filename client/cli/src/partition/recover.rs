@@ -131,13 +131,13 @@ async fn carry_out_all(admin: &Admin, plans: &[RecoveryPlan], json: bool) -> Res
     Ok(())
 }
 
-/// Cuts sorted plans into those of one request.
+/// Splits sorted recovery plans into batches that can each be sent in one request.
 fn batches(plans: &[RecoveryPlan]) -> Vec<&[RecoveryPlan]> {
     let groups = plans.chunk_by(|plan, next| batch_key(plan) == batch_key(next));
     groups.flat_map(|alike| alike.chunks(AT_A_TIME)).collect()
 }
 
-/// Plans with the same key can share their requests.
+/// Returns the key by which recovery plans are batched. Plans with the same key can share their requests.
 fn batch_key(plan: &RecoveryPlan) -> (RecoveryAction, i32, Vec<i32>) {
     (plan.action, plan.chosen, plan.remains.conflicting())
 }
@@ -259,7 +259,8 @@ fn has_conflict(id: &TopicPartition, partition: &Partition, faults: &Faults) -> 
     partition.replicas.iter().any(|broker| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict))
 }
 
-/// Returns how far the bucket has each partition, if any of them lacks a leader. Without an answer, the operator has to choose.
+/// Returns where each partition's backup in the bucket ends, if any partition of the topic has no leader. If the bucket
+/// does not answer, the operator has to choose a replica with `--from`.
 async fn backup_ends(
     admin: &Admin,
     topic: &Topic,

@@ -9,20 +9,20 @@ use serde_json::{Value, json};
 use crate::failure::Failure;
 use crate::output;
 
-/// What is left of a partition.
+/// The surviving state of a partition that needs recovery: its replicas and its backup.
 pub(super) struct Remains {
     pub(super) partition: TopicPartition,
     pub(super) has_leader: bool,
     pub(super) backup: Option<BackupEnd>,
-    /// Its assigned replicas, the preferred leader first.
+    /// The partition's assigned replicas, with the preferred leader first.
     pub(super) replicas: Vec<Replica>,
 }
 
-/// One of its replicas.
+/// One replica of a partition that needs recovery.
 pub(super) struct Replica {
     pub(super) broker: i32,
     pub(super) fault: Option<ReplicaFault>,
-    /// Where its log ends, or why its broker does not say.
+    /// The end of the replica's log, or the reason why its broker did not report it.
     pub(super) end: Result<LogEnd, String>,
 }
 
@@ -46,7 +46,7 @@ pub(super) enum RecoveryAction {
     Continue,
     /// The partition starts again without records.
     StartEmpty,
-    /// It starts again with the records that the bucket has.
+    /// The partition is restored from the records in the bucket.
     Restore,
     /// The leader continues, and the replicas that differ from it copy it.
     KeepLeader,
@@ -56,12 +56,13 @@ pub(super) enum RecoveryAction {
 pub(super) struct RecoveryPlan {
     pub(super) remains: Remains,
     pub(super) action: RecoveryAction,
-    /// The broker whose records count.
+    /// The broker whose replica becomes authoritative.
     pub(super) chosen: i32,
 }
 
 impl Replica {
-    /// The end of its log, if the partition can continue with it. A replica that was created to replace a lost one is still empty.
+    /// Returns the end of this replica's log if the partition can continue from it, or `None` if the replica is
+    /// offline, unreachable or empty. A replica that was created to replace a lost one is still empty.
     fn usable_end(&self) -> Option<LogEnd> {
         if self.fault == Some(ReplicaFault::Offline) {
             return None;

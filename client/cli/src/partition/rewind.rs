@@ -9,7 +9,8 @@ use highwater_common::silence::ANSWER_TIMEOUT;
 /// The offsets at which recovered partitions continue.
 pub(super) type Ends = BTreeMap<TopicPartition, i64>;
 
-/// The ends, and the failures that were printed, so that a second look does not repeat them.
+/// The state for rewinding consumer groups after a recovery: the partitions' new end offsets, and the failures already
+/// printed, so that a second pass does not repeat them.
 pub(super) struct Rewind {
     ends: Ends,
     printed: BTreeSet<String>,
@@ -20,7 +21,8 @@ impl Rewind {
         Self { ends, printed: BTreeSet::new() }
     }
 
-    /// Moves all consumer groups back that are ahead. A failure must not hold up the recovery, so it only says what is left to do.
+    /// Rewinds every consumer group whose committed offset is beyond the end of a recovered partition. A failure must
+    /// not hold up the recovery, so it only prints what the operator still has to do.
     pub(super) async fn move_groups(&mut self, admin: &Admin) {
         if self.ends.is_empty() {
             return;

@@ -4,14 +4,15 @@ use std::os::fd::AsFd;
 
 pub(crate) use super::send_queue::SendQueue;
 
-/// Pacing algorithms such as BBR throttle the loopback interface. If no other is available, the default stays.
+/// Switches a socket to a TCP congestion control algorithm without pacing, because algorithms such as BBR throttle the
+/// loopback interface. Keeps the default if no such algorithm is available.
 pub(crate) fn avoid_pacing(socket: impl AsFd) {
     let _chosen = ["reno", "cubic"].iter().any(|name| rustix::net::sockopt::set_tcp_congestion(&socket, name).is_ok());
 }
 
 /// Whether this process was started to survive its terminal, as `nohup` does.
 pub(crate) fn is_hangup_ignored() -> bool {
-    /// The first bit of the mask stands for signal 1.
+    /// The bit for SIGHUP (signal 1) in the mask of ignored signals.
     const HANGUP: u64 = 1;
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

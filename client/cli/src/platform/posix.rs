@@ -3,7 +3,7 @@
 use std::os::fd::AsFd;
 use std::process::Command;
 
-/// Other systems do not report the send queue of a Unix socket.
+/// An uninhabited placeholder: systems other than Linux do not report the send queue of a Unix socket.
 pub(crate) enum SendQueue {}
 
 impl SendQueue {
@@ -18,7 +18,8 @@ impl SendQueue {
 
 pub(crate) fn avoid_pacing(_: impl AsFd) {}
 
-/// No safe function reads how a signal is handled. But a child inherits that it is ignored, and then survives it.
+/// Whether this process ignores SIGHUP, as under `nohup`. No safe function reads a signal's disposition, so this tests
+/// whether a child process, which inherits it, survives the signal.
 pub(crate) fn is_hangup_ignored() -> bool {
     Command::new("/bin/sh").args(["-c", "kill -s HUP $$"]).status().is_ok_and(|status| status.success())
 }

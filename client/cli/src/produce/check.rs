@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::input::{Plan, Records};
 use crate::output;
 
-/// The records of each file that a dry run shows, and the characters of their keys and values.
+/// The number of records of each file that a dry run shows. Their keys and values are shortened.
 const SHOWN_RECORDS: usize = 5;
 const SHOWN_CHARACTERS: usize = 2_000;
 /// What the producer adds to the size of a record, and of each header.
@@ -20,13 +20,13 @@ const OVERHEAD_BYTES: usize = 48;
 pub(super) struct Checker<'a, 'b> {
     pub arguments: &'a ProduceArguments,
     pub encoders: Option<&'a mut Encoders>,
-    /// A dry run may have no cluster.
+    /// The checks against the topics' settings. It is `None` in a dry run that could not reach a cluster.
     pub topics: Option<&'a mut TopicChecks<'b>>,
     pub max_record_bytes: usize,
 }
 
 impl Checker<'_, '_> {
-    /// In a dry run, it also prints what it has read.
+    /// Validates all records of a file before any is sent. A dry run also prints a preview of them.
     pub(super) async fn check(&mut self, records: &mut Records<'_>) -> Result<(), Failure> {
         let mut input = records.read()?;
         if let Some(plan) = &records.plan
@@ -54,7 +54,8 @@ impl Checker<'_, '_> {
         }
     }
 
-    /// Returns up to which size keys and values need no check.
+    /// Returns the combined size of key and value up to which a record is certain to be accepted, and so needs no
+    /// check.
     async fn unchecked_bytes(&mut self) -> Result<usize, Failure> {
         let empty = with_arguments(self.arguments, CliRecord::default());
         let mut bytes = self.max_record_bytes;

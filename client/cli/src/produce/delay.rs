@@ -14,7 +14,7 @@ use highwater_protocol::queue::{DELIVER_AT, deliver_at};
 use crate::failure::Failure;
 use crate::{acl, now_ms};
 
-/// The setting without which a topic ignores the header.
+/// The topic setting that enables delayed delivery. Without it, a topic ignores the delay header.
 pub(super) const SETTING: &str = "delivery.delay.enable";
 
 /// Arguments that delay records.

@@ -90,7 +90,7 @@ impl Encoders {
         Ok(types)
     }
 
-    /// Null stays null.
+    /// Encodes a record's JSON key and value with their schemas. A null key or value stays null.
     pub(super) async fn encode(&mut self, record: &mut CliRecord) -> Result<(), Failure> {
         let [of_key, of_value] = self.of(&record.topic).await?;
         let parts = [(Part::Key, of_key, &mut record.key), (Part::Value, of_value, &mut record.value)];

@@ -52,12 +52,13 @@ const OFFSETS_TIMEOUT: Duration = Duration::from_secs(2);
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a record may wait for its acknowledgement before the reason is reported.
 const REPORT_DELAY: Duration = Duration::from_secs(2);
-/// Failed records that are reported one by one.
+/// The maximum number of failed records that are reported individually.
 const MAX_SHOWN_FAILURES: u64 = 10;
 /// The argument that stands for the topic that each record names.
 const OWN_TOPIC: &str = "-";
 
-/// What a failed run says about a pipe, because a group counts a record as done once it has left the pipe.
+/// The advice after a failed run that read from a pipe. A consuming group counts a record as done once it has left the
+/// pipe, even if it was never produced.
 const READ_AHEAD_ADVICE: &str = "if the input came from `consume --group` or `--share`, that group has passed records that \
     were not written: move it back with `highwater group reset` before you run the command again";
 
@@ -300,7 +301,7 @@ fn count_bytes(files: &mut [Records<'_>], progress: &Progress) {
     }
 }
 
-/// Without schemas, it also works without a cluster.
+/// Validates and previews the input without sending it. Unless schemas are used, this also works without a cluster.
 async fn dry_run(arguments: &ProduceArguments) -> Result<(), Failure> {
     let mut encoders = None;
     let client = if arguments.schemas.is_used() {
@@ -317,7 +318,8 @@ async fn dry_run(arguments: &ProduceArguments) -> Result<(), Failure> {
     check_files(arguments, &layout, encoders.as_mut(), checks.as_mut()).await.map(drop)
 }
 
-/// Finds all files, and checks those that can be read twice, or need not be.
+/// Finds all input files, and validates the regular ones, which can be read twice. A dry run sends nothing, so it
+/// validates pipes too.
 async fn check_files<'a>(
     arguments: &ProduceArguments,
     layout: &'a Layout,
@@ -336,7 +338,8 @@ async fn check_files<'a>(
     Ok(files)
 }
 
-/// Returns the end of each partition, unless the cluster is slow to tell. A missing topic has none.
+/// Returns the end offset of each partition, or `None` if the lookup fails or times out. A missing topic counts as
+/// empty.
 async fn known_ends(client: &Client, topic: &str) -> Option<Vec<i64>> {
     if topic == OWN_TOPIC {
         return None;
@@ -394,7 +397,7 @@ fn with_create_hint(error: Error) -> Failure {
 /// A record that was handed to the producer, with its name for messages.
 struct PendingRecord {
     name: RecordName,
-    /// `None` if an earlier run has written it.
+    /// The pending delivery, or `None` if the record was skipped because an earlier run has written it.
     delivery: Option<Result<Delivery, Box<Error>>>,
 }
 
@@ -447,16 +450,18 @@ impl ProduceArguments {
 struct RecordSender<'a> {
     arguments: &'a ProduceArguments,
     producer: &'a Producer,
-    /// With `--create`.
+    /// Creates missing topics. It is `None` without `--create`.
     topics: Option<KnownTopics>,
     delaying: DelayingTopics,
-    /// With a schema.
+    /// Encodes keys and values. It is `None` if no schema is used.
     encoders: Option<Encoders>,
     checks: TopicChecks<'a>,
-    /// `None` if the user has chosen the partitions, or has confirmed them.
+    /// Checks that the keys of copied records belong in their partitions. It is `None` if the user has chosen or
+    /// confirmed the partitions.
     copied_keys: Option<CopiedKeys>,
     earlier: EarlierRun,
-    /// Whether the cluster has failed. Each further record would wait for it, and then be in doubt, too.
+    /// Whether the cluster has become unavailable. Each further record would wait for it, and then have an unknown
+    /// outcome too.
     has_outage: Arc<AtomicBool>,
     sent: mpsc::Sender<PendingRecord>,
 }
@@ -619,7 +624,7 @@ impl Report {
     }
 }
 
-/// Says why records wait, so that nobody has to wait in silence for the producer to give up.
+/// Reports why records are still unacknowledged, so that the command is not silent until the producer times out.
 struct DelayReporter {
     producer: Producer,
     progress: Progress,

@@ -24,28 +24,30 @@ const MAX_COMPARED: u64 = 900_000;
 const POLL_RECORDS: usize = 1_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const BUFFER_BYTES: usize = 4 << 20;
-/// How long a partition may give nothing.
+/// How long reading a partition may make no progress before it fails.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How far a run has come. Its text is `WRITTEN`, or `WRITTEN:SENT:OFFSET,…`.
+/// The progress of a `produce` run, from which a later run can resume. Its text form is `WRITTEN`, or
+/// `WRITTEN:SENT:OFFSET,…`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ResumePoint {
-    /// The first records of the input, which the topic has.
+    /// The number of records at the start of the input that are known to be in the topic.
     pub written: u64,
-    /// The topic has none after so many.
+    /// The number of input records that may have been sent. No later record is in the topic.
     pub sent: u64,
-    /// For each partition, where the records between those two begin. A partition that is not here was empty.
+    /// For each partition, the offset from which the input records between `written` and `sent` may appear. A partition
+    /// without an entry was empty.
     pub offsets: Vec<i64>,
 }
 
-/// Tells which records an earlier run has written.
+/// Determines which input records an earlier run has already written, so that a resumed run can skip them.
 #[derive(Default)]
 pub(super) struct EarlierRun {
     point: ResumePoint,
-    /// How often the topic has each key and value after the offsets, by their hash.
+    /// How many copies of each key and value the topic has after the resume offsets, by their hash.
     in_topic: HashMap<u64, u32>,
     hasher: RandomState,
-    /// The records that were asked about.
+    /// The number of input records checked so far.
     count: u64,
 }
 
@@ -108,7 +110,7 @@ impl EarlierRun {
         Ok(run)
     }
 
-    /// Takes each record of the input in turn.
+    /// Returns whether the earlier run has written this record. Call it once for each input record, in order.
     pub(super) fn has_written(&mut self, record: &CliRecord) -> bool {
         self.count += 1;
         if self.count <= self.point.written {
@@ -184,12 +186,13 @@ pub(super) struct ResumeTracker {
     earlier: ResumePoint,
     point: ResumePoint,
     has_offsets: bool,
-    /// As with `--acks 0`.
+    /// Whether records were sent without acknowledgement, as with `--acks 0`.
     lacks_acknowledgements: bool,
 }
 
 impl ResumeTracker {
-    /// `ends` are those of the topic before this run.
+    /// Creates a tracker for a run that resumes at `earlier`. `ends` are the end offsets of the topic's partitions
+    /// before this run, if known.
     pub(super) fn new(earlier: ResumePoint, ends: Option<Vec<i64>>) -> Self {
         let has_offsets = ends.is_some();
         let point = ResumePoint { offsets: ends.unwrap_or_default(), ..ResumePoint::default() };
@@ -200,7 +203,7 @@ impl ResumeTracker {
         self.point.sent += 1;
     }
 
-    /// For a record that the earlier run has written.
+    /// Counts a record that was skipped because the earlier run has written it.
     pub(super) fn add_skipped(&mut self) {
         self.point.written += u64::from(self.point.written == self.point.sent);
         self.point.sent += 1;

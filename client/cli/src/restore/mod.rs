@@ -22,9 +22,9 @@ const EXAMPLES: &str = "Examples:
   highwater restore CLUSTER_ID
   # List the clusters and the deleted topics
   highwater backup list";
-/// A time may be this far ahead, because clocks differ.
+/// How far in the future a restore time may be, to allow for clock skew.
 const CLOCK_SKEW_MS: i64 = 60_000;
-/// Earlier times, before 2001, are numbers that were meant as something else.
+/// The earliest accepted restore time, in 2001. A smaller number was not meant as milliseconds since 1970.
 const EARLIEST_MS: i64 = 1_000_000_000_000;
 
 /// Arguments of `restore`.

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::kinds::RestoreWarningKind;
 use crate::output;
 
-/// Most subjects of a warning in text. JSON has all that the node names.
+/// The maximum number of a warning's subjects in text output. JSON output has all that the node reports.
 const SHOWN_SUBJECTS: usize = 20;
 /// Maximum number of characters shown for the topic list of a history.
 const SHOWN_CHARACTERS: usize = 200;
@@ -56,7 +56,7 @@ pub(crate) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
     Ok(())
 }
 
-/// Prints the left histories and the pins, if there are any.
+/// Prints the abandoned backup series and the pinned backups, if there are any.
 fn kept_backups(report: &BackupReport) -> Result<(), Failure> {
     let mut histories = Vec::new();
     let mut pins = Vec::new();
@@ -79,7 +79,8 @@ fn kept_backups(report: &BackupReport) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the topics and the warnings. Before a change, they go where the prompt goes.
+/// Prints the topics and warnings of a backup report. With `precedes_change`, they go to standard error, like the
+/// confirmation prompt.
 pub(crate) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for topic in &plan.topics {

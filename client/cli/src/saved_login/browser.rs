@@ -13,18 +13,21 @@ use tokio::time::timeout;
 use super::tokens::claims_of;
 use crate::output;
 
-/// Some providers accept only the exact address that was registered, with its port.
+/// The default local port for the browser's OAuth redirect. It is fixed because some providers accept only the exact
+/// registered address, including its port.
 pub(crate) const CALLBACK_PORT: u16 = 8250;
-/// How long a person may stay at the provider.
+/// How long to wait for the user to log in at the identity provider.
 const LOGIN_TIME: Duration = Duration::from_secs(600);
-/// Limits of the head of one request, and of those that are read at a time.
+/// The timeout for handling one HTTP request to the callback port. `REQUEST_BYTES` limits the size of its head, and
+/// `REQUESTS` how many are read concurrently.
 const REQUEST_TIME: Duration = Duration::from_secs(10);
 const REQUEST_BYTES: u64 = 64 << 10;
 const REQUESTS: usize = 16;
 
 type Parameters = BTreeMap<String, String>;
 
-/// The ports that the browser comes back to. It may take `localhost` for either address.
+/// The local listeners that receive the browser's OAuth redirect. There are two, because a browser may resolve
+/// `localhost` to IPv4 or IPv6.
 struct Callback {
     ipv4: TcpListener,
     ipv6: Option<TcpListener>,
@@ -80,7 +83,8 @@ impl Callback {
         Ok(Self { ipv4, ipv6, url })
     }
 
-    /// Ignores all requests without this `state`. Browsers also open connections on which they send nothing.
+    /// Waits for the browser's redirect with this OAuth `state`, and returns its parameters. Other requests are
+    /// ignored, as are the idle connections that browsers open.
     async fn wait_for(&self, state: &str) -> Result<Parameters, String> {
         let mut requests = JoinSet::new();
         loop {

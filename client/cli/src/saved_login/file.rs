@@ -16,7 +16,8 @@ use crate::failure::Failure;
 pub(crate) struct LoginFile(PathBuf);
 
 impl LoginFile {
-    /// Its name is a digest of the way to the cluster. A certificate counts, because that may be a login of its own.
+    /// Returns the file for the saved login of a cluster. Its name is a hash of the bootstrap servers, the use of TLS,
+    /// and the use of a client certificate, which may be a login of its own.
     pub(crate) fn of(builder: &ClientBuilder, has_certificate: bool) -> Result<Self, Failure> {
         let named = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
         let config = named.or_else(|| Some(std::env::home_dir()?.join(".config")));

@@ -15,16 +15,17 @@ use serde_json::{Map, Value};
 use super::browser;
 use crate::{now_ms, output};
 
-/// While the token is valid, commands wait for a silent provider only once in this time.
+/// The pause after a failed token renewal. While the token is valid, commands wait for an unresponsive provider at most
+/// once in this interval.
 const RENEWAL_PAUSE_MS: i64 = 60_000;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SavedLogin {
     client: SavedClient,
-    /// The one that the cluster accepts.
+    /// The token that the cluster accepts: the ID token or the access token.
     pub(crate) token: String,
     refresh_token: Option<String>,
-    /// By the clock of this host, which may differ from the provider's.
+    /// When the token was received, by this host's clock, which may differ from the provider's.
     received_ms: i64,
     lifetime_ms: i64,
     /// When a renewal last failed.
@@ -57,7 +58,8 @@ impl SavedLogin {
         Ok(login)
     }
 
-    /// Is true after half of the token's time, so that a connection that logs in again gets a newer one.
+    /// Whether the token should be renewed. That is the case after half of its lifetime, so that a connection that
+    /// reauthenticates gets a newer token.
     pub(crate) fn needs_renewal(&self) -> bool {
         let has_just_failed = self.failed_ms.is_some_and(|failed_ms| now_ms() - failed_ms < RENEWAL_PAUSE_MS);
         if has_just_failed {
@@ -70,7 +72,7 @@ impl SavedLogin {
         now_ms() - self.received_ms >= self.lifetime_ms
     }
 
-    /// Changes the login also if it fails.
+    /// Refreshes the tokens. A failure also modifies the login, by recording its time.
     pub(crate) async fn renew(&mut self) -> Result<(), String> {
         self.refresh().await.inspect_err(|_| self.failed_ms = Some(now_ms()))
     }

@@ -18,12 +18,13 @@ use crate::failure::Failure;
 const DEFAULT_CONTEXT: &str = ":.:";
 /// The scope that all contexts inherit from.
 const GLOBAL: &str = ":.__GLOBAL:";
-/// A subject that does not exist.
+/// A subject that does not exist, used to detect registries that report a config or a mode for any subject.
 const NO_SUBJECT: Option<&str> = Some("highwater-export-no-such-subject");
 /// The code of an invalid subject.
 const INVALID_SUBJECT: i32 = 42208;
 
-/// Configs and modes are by scope: a subject, or a context as in `:.shop:`.
+/// The configs, modes and schema versions of a registry or an export. Configs and modes are keyed by scope: a subject,
+/// or a context such as `:.shop:`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Contents {
@@ -123,7 +124,8 @@ impl Contents {
         self.schemas.of(subject).filter(|schema| !schema.is_deleted)
     }
 
-    /// Returns name and text of all that a schema of `subject` references: from here, or else from the registry.
+    /// Returns the name and text of every schema that `references` lead to. Each is taken from these contents, or else
+    /// fetched from the registry.
     pub(super) async fn sources(
         &self,
         registry: &Registry,
@@ -149,7 +151,9 @@ impl Contents {
             .map_err(|error| Failure::Usage(error.to_string()))
     }
 
-    /// Apicurio says `NONE` for a subject without a level of its own, so only the level in force tells which have one.
+    /// Reads each subject's effective config, and keeps only those that differ from the default. Apicurio reports
+    /// `NONE` for a subject without its own compatibility level, so only the effective level shows which subjects have
+    /// one.
     async fn read_differing_configs(&mut self, registry: &Registry) -> Result<(), Failure> {
         let default = self.configs.remove(DEFAULT_CONTEXT);
         let names = std::mem::take(&mut self.configs).into_keys();
@@ -170,7 +174,8 @@ impl Contents {
         Ok(())
     }
 
-    /// Apicurio and Karapace report the mode in force as a subject's own. Karapace does so only for subjects that exist.
+    /// Removes the modes that subjects merely inherit. Apicurio and Karapace report the effective mode as a subject's
+    /// own; Karapace does so only for subjects that exist.
     fn remove_inherited_modes(&mut self, has_any_mode: bool) {
         let mut inherited = Vec::new();
         for subject in self.schemas.subjects() {
@@ -185,7 +190,8 @@ impl Contents {
         }
     }
 
-    /// Registries report these also if they were never set, and an import should not set them.
+    /// Removes the configs and modes of the global scope and the default context if they have default values.
+    /// Registries report these even if they were never set, and an import should not set them.
     fn remove_defaults(&mut self) {
         for name in [GLOBAL, DEFAULT_CONTEXT] {
             if !self.configs.get(name).is_none_or(is_default_config) {
@@ -210,7 +216,7 @@ fn is_default_config(config: &Config) -> bool {
     })
 }
 
-/// Returns a scope as the client takes it.
+/// Converts a scope name to the registry client's form, in which `None` is the default context.
 pub(super) fn scope(name: &str) -> Option<&str> {
     (name != DEFAULT_CONTEXT).then_some(name)
 }
@@ -289,7 +295,7 @@ pub(super) async fn live_numbers(registry: &Registry, subject: &str) -> Result<B
     Ok(or_empty(numbers)?.into_iter().collect())
 }
 
-/// A subject that does not exist has no versions.
+/// Turns a not-found error into an empty result, because a subject that does not exist has no versions.
 pub(super) fn or_empty<T: Default>(result: Result<T, Failure>) -> Result<T, Failure> {
     if let Err(Failure::NotFound(_)) = result { Ok(T::default()) } else { result }
 }

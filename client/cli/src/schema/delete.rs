@@ -62,7 +62,8 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Replaces `latest` by its number. After each deletion it means another version, which is live.
+/// Resolves `latest` to a version number before a deletion, because after each deletion `latest` refers to another,
+/// live version.
 async fn numbered(registry: &Registry, name: &VersionName, is_permanent: bool) -> Result<VersionName, Failure> {
     if name.version != Version::Latest {
         return Ok(name.clone());

@@ -15,21 +15,23 @@ use super::transfer::read_bytes;
 use crate::failure::Failure;
 use crate::{input, output};
 
-/// In UTF-16 with CRLF, a line break takes four bytes.
+/// The maximum size of a schema file: four times the limit for a schema, because a CRLF line break takes four bytes in
+/// UTF-16.
 const MAX_FILE_BYTES: u64 = 4 * limits::SCHEMA_BYTES as u64;
-/// Of JSON Schema, beside those that start with `$`. Draft 4 also has `id`, but so do most records.
+/// The keywords of JSON Schema, apart from those that start with `$`. Draft 4's `id` is left out, because most data
+/// records have such a field too.
 const KEYWORDS: &str = "type enum const title description default examples format definitions allOf anyOf oneOf not if \
     properties patternProperties additionalProperties unevaluatedProperties propertyNames required dependencies \
     dependentRequired dependentSchemas minProperties maxProperties items prefixItems unevaluatedItems contains minItems maxItems \
     uniqueItems pattern minLength maxLength minimum maximum exclusiveMinimum exclusiveMaximum multipleOf";
 
-/// A schema that the user names.
+/// A top-level schema that the user names, as opposed to the schemas that it references.
 #[derive(Default)]
 pub(crate) struct Root {
     pub(crate) subject: String,
-    /// Its file, or the file that has its text.
+    /// The schema's file, or the file that contains its inline text.
     pub(crate) path: PathBuf,
-    /// A text that has no file of its own, and how to name its place.
+    /// For a schema without a file of its own: its text, and its location for error messages.
     pub(crate) inline: Option<(String, String)>,
     pub(crate) format: Option<Format>,
     pub(crate) import_paths: Vec<PathBuf>,
@@ -41,14 +43,14 @@ pub(crate) struct Root {
     pub(crate) rule_set: Option<Value>,
 }
 
-/// Each draft comes after those that it needs.
+/// The schemas to register, ordered so that each comes after the schemas that it references.
 #[derive(Default)]
 pub(crate) struct Drafts(pub(super) Vec<Draft>);
 
 pub(super) struct Draft {
     pub(super) subject: String,
     pub(super) place: SchemaOrigin,
-    /// Without references.
+    /// The schema's definition, without its references, which are in `links`.
     pub(super) definition: Definition,
     pub(super) links: Vec<(String, Link)>,
 }
@@ -71,7 +73,7 @@ impl SchemaOrigin {
         Self { name: output::escaped(&path.strip_prefix(".").unwrap_or(path).display().to_string()), is_file: true }
     }
 
-    /// Says `FILE:LINE:COLUMN: …`.
+    /// Formats a schema error with its location, as `FILE:LINE:COLUMN: …` if the position is known.
     pub(super) fn describe(&self, error: &SchemaError) -> String {
         match error.place {
             Some((line, column)) if self.is_file && error.reference.is_none() => {
@@ -146,7 +148,7 @@ impl Drafts {
         Ok(())
     }
 
-    /// Returns the position of the draft. Several schemas may need the same one.
+    /// Adds a draft unless an equal one exists, and returns its index. Several schemas may reference the same draft.
     fn push(&mut self, draft: Draft) -> usize {
         for (position, other) in self.0.iter().enumerate() {
             if other.subject == draft.subject && other.definition == draft.definition && other.links == draft.links {
@@ -158,7 +160,7 @@ impl Drafts {
     }
 }
 
-/// Reads the files of one root.
+/// Reads one top-level schema and all the files that it references.
 struct RootReader<'a> {
     drafts: &'a mut Drafts,
     root: &'a Root,
@@ -174,13 +176,13 @@ struct RootReader<'a> {
 
 struct OpenFile {
     identity: PathBuf,
-    /// For messages.
+    /// The file's name, for messages.
     name: String,
 }
 
 struct FinishedFile {
     identity: PathBuf,
-    /// Its position among the drafts.
+    /// The index of the file's draft.
     draft: usize,
 }
 
@@ -260,7 +262,8 @@ impl RootReader<'_> {
         Ok((name, Link::Draft(draft)))
     }
 
-    /// Returns the path of a file from the first of these that has it: the import paths, the base, the folders above the root.
+    /// Returns a file's path relative to the first folder that contains it, trying the import paths, the base folder,
+    /// and then the ancestors of the root schema.
     fn relative(&self, file: &Path) -> String {
         let named = self.root.import_paths.iter().chain([&self.root.base]).map(|folder| identity(folder));
         let mut folders = named.chain(self.open[0].identity.ancestors().map(PathBuf::from));
@@ -278,19 +281,20 @@ fn error_at(name: &str, text: &str, why: String) -> SchemaError {
     SchemaError { place: position_of(name, text), ..SchemaError::new(why) }
 }
 
-/// Returns the same for all paths of one file.
+/// Returns the canonical path of a file, so that different paths to the same file compare equal.
 pub(super) fn identity(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
-/// Returns the `$id` of a JSON Schema, if that names it wherever it is.
+/// Returns the `$id` of a JSON Schema if it is an absolute URI, which identifies the schema regardless of its location.
 pub(super) fn absolute_id(text: &str) -> Option<String> {
     let object = json_object(text)?;
     let id = object.get("$id")?.as_str()?.trim_end_matches('#');
     id.contains(':').then(|| id.to_owned())
 }
 
-/// Any other object is a valid JSON Schema, too, and allows all records.
+/// Rejects a non-empty JSON object without any JSON Schema keyword. It would be a valid schema, but one that allows all
+/// records.
 fn check_has_keyword(text: &str) -> Result<(), &'static str> {
     let Some(object) = json_object(text) else { return Ok(()) };
     if object.get("schema").is_some_and(Value::is_string) && !object.contains_key("$schema") {
@@ -306,14 +310,15 @@ fn is_keyword(key: &str) -> bool {
     key.starts_with('$') || KEYWORDS.split(' ').any(|keyword| keyword == key)
 }
 
-/// The text may have comments.
+/// Parses text as a JSON object, ignoring comments.
 fn json_object(text: &str) -> Option<Map<String, Value>> {
     static STRING_OR_COMMENT: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r#"("(?:[^"\\]|\\.)*")|//.*|/\*(?s:.)*?\*/"#).expect("the pattern is valid"));
     serde_json::from_str(&STRING_OR_COMMENT.replace_all(text, "$1")).ok()
 }
 
-/// People also save Avro as `.json`.
+/// Guesses a schema's format from the file extension. For `.json` it also inspects the text, because people save Avro
+/// schemas with that extension too.
 fn guess_format(path: &Path, text: &str) -> Option<Format> {
     let avro = Regex::new(r#""type"\s*:\s*"(record|enum|fixed)""#).expect("the pattern is valid");
     match path.extension()?.to_str()?.to_lowercase().as_str() {

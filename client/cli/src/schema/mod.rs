@@ -27,7 +27,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
 
-/// Requests to the registry at the same time.
+/// The maximum number of concurrent requests to the schema registry.
 const CONCURRENT_REQUESTS: usize = 8;
 
 /// Commands for schemas.

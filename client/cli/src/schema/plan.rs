@@ -22,7 +22,7 @@ use crate::output;
 
 const ELSEWHERE: &str = "remove this version from the file to import the rest. Topics that have only records of the file's \
                          registry can use an empty context: import with a URL that ends in /contexts/.NAME";
-/// Only Confluent's registry has others.
+/// The config fields that all schema registries support. Only Confluent's registry has others.
 const CONFIG_FIELDS: [&str; 3] = ["compatibility", "compatibilityPolicy", "normalize"];
 
 /// What a file says that a registry should have.
@@ -31,14 +31,14 @@ pub(crate) struct WantedSchemas {
     pub(crate) contents: Contents,
     /// Schemas without ids.
     pub(crate) drafts: Drafts,
-    /// Where the file says each version of the contents, if that is known.
+    /// The location in the file of each version in `contents`, if known, by subject and version number.
     pub(crate) places: BTreeMap<(String, i32), String>,
 }
 
-/// The result of a comparison. With a mistake, no change may be made.
+/// The result of comparing a file with the schema registry. No change may be applied if the comparison found a mistake.
 #[derive(Default)]
 pub(crate) struct SchemaPlan {
-    /// In the order in which to make them.
+    /// The changes, in the order in which they are applied.
     pub(crate) changes: Vec<Change<SchemaStep>>,
     pub(crate) mistakes: Vec<String>,
 }
@@ -66,9 +66,10 @@ enum VersionState {
     Missing,
     Live,
     Deleted,
-    /// The subject has had another history, so it is added with this number, and soft-deleted. Records need only its id.
+    /// The subject's history in the registry differs from the file's, so the version is imported under this number and
+    /// then soft-deleted. Records need only its schema id.
     Moved(i32),
-    /// The subject has had another history, and has its id already.
+    /// The subject's history in the registry differs from the file's, but already has this version's schema id.
     Held,
     Conflict(String),
 }
@@ -135,7 +136,7 @@ impl<'a> RegistryComparison<'a> {
         }
     }
 
-    /// Returns whether that is a change.
+    /// Plans to set the mode of a scope, and returns whether that differs from its current mode.
     fn set_mode(&mut self, name: &str, mode: Option<&str>) -> bool {
         let own = self.settings.get_mut(name).expect("each scope was read");
         let before = std::mem::replace(&mut own.mode, mode.map(str::to_owned));
@@ -370,7 +371,8 @@ async fn states<'a>(
     Ok(states)
 }
 
-/// Once the highest id of a context is imported, a registration no longer gets an id of the file, even if the import stops.
+/// Moves the version with the highest id of each context, and its references, to the front. Once that id is imported,
+/// new registrations cannot take an id from the file, even if the import is interrupted.
 fn put_highest_ids_first(file: &Contents, ordered: &mut [&SubjectVersion]) {
     let mut highest: BTreeMap<_, &SubjectVersion> = BTreeMap::new();
     for schema in ordered.iter() {
@@ -390,7 +392,8 @@ fn put_highest_ids_first(file: &Contents, ordered: &mut [&SubjectVersion]) {
     ordered.sort_by_cached_key(|schema| !first.contains(&(schema.subject.clone(), schema.version)));
 }
 
-/// Whether a reference to a version of the file may lead to the stored one.
+/// Whether the registry's `stored` version exists and equals the file's `schema`, so that references to `schema` can
+/// use it.
 async fn stands_for(
     registry: &Registry,
     stored: Option<&SubjectVersion>,
@@ -414,7 +417,8 @@ async fn state_of_new(registry: &Registry, file: &Contents, schema: &SubjectVers
     })
 }
 
-/// A registry may print an imported schema in its own way.
+/// Whether a version from the file equals a stored definition. Texts that differ are parsed and compared again, because
+/// a registry may reformat an imported schema.
 async fn is_same(registry: &Registry, version: &SubjectVersion, stored: &Definition) -> Result<bool, Failure> {
     let context = context_of(&version.subject);
     let has_same_parts = DefinitionParts::new(&version.definition, context) == DefinitionParts::new(stored, context);
@@ -436,7 +440,7 @@ async fn is_same(registry: &Registry, version: &SubjectVersion, stored: &Definit
 #[derive(PartialEq)]
 struct DefinitionParts {
     format: Format,
-    /// Each subject has its context.
+    /// The schema's references, with each subject qualified by its context.
     references: Vec<Reference>,
     metadata: Option<Value>,
     rule_set: Option<Value>,
@@ -481,13 +485,14 @@ fn essence(json: &Value) -> Option<Value> {
     }
 }
 
-/// Returns subject and number of the versions that one references.
+/// Returns the subject and version number of each schema that `schema` references.
 fn referenced(schema: &SubjectVersion) -> impl Iterator<Item = (String, i32)> {
     let references = schema.definition.references.iter();
     references.map(|reference| (in_context(context_of(&schema.subject), &reference.subject), reference.version))
 }
 
-/// Returns the versions of a file, each after its references and after the earlier ones of its subject; and those without such a place.
+/// Sorts the versions of a file so that each follows its references and the earlier versions of its subject. Also
+/// returns, for each subject, the first version that cannot be ordered this way.
 fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
     let mut queues: Vec<VecDeque<_>> =
         file.schemas.subjects().map(|subject| file.schemas.of(subject).collect()).collect();
@@ -508,7 +513,7 @@ fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
     }
 }
 
-/// Whether each version that a schema references has its place already, or is not in the file.
+/// Whether every version that a schema references is already in `placed`, or is not in the file.
 fn are_references_placed(schema: &SubjectVersion, file: &Contents, placed: &BTreeSet<(String, i32)>) -> bool {
     referenced(schema).all(|key| placed.contains(&key) || file.find(&key.0, key.1).is_none())
 }

@@ -22,7 +22,7 @@ type VersionNumber = Arc<OnceLock<i32>>;
 /// The name and the text of each schema that another one needs, in an order in which they parse.
 type Sources = Vec<(Arc<str>, Arc<str>)>;
 
-/// A valid draft, and what the registry would say to it.
+/// A valid schema that is about to be registered, with the results of checking it against the registry.
 pub(crate) struct Candidate {
     pub(super) subject: String,
     pub(super) place: SchemaOrigin,
@@ -42,7 +42,7 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Registers it. Those that it needs must be registered before.
+    /// Registers this schema. The schemas that it references must be registered first.
     pub(super) async fn register(&self, registry: &Registry) -> Result<SubjectVersion, Failure> {
         let definition = self.complete().expect("its references were registered first");
         let registered = registry.register(&self.subject, &definition).await;
@@ -117,7 +117,8 @@ pub(super) async fn parse(
     Ok(candidates)
 }
 
-/// The latest version of a subject is the one that another draft adds, if any does.
+/// Resolves a reference to the latest version of a subject. If another draft adds a version to that subject, the
+/// reference points to that draft.
 fn resolve(link: &Link, drafts: &Drafts, position: usize) -> Result<Link, Failure> {
     let Link::Stored(stored) = link else { return Ok(link.clone()) };
     let own = &drafts.0[position];
@@ -156,7 +157,8 @@ async fn fetch(
     Ok((version, sources.into_iter().map(|(name, text)| (name.into(), text.into())).collect()))
 }
 
-/// Returns also what to send. Other registries reject comments in JSON.
+/// Parses a draft, and returns the schema and the definition to send. Avro and JSON schemas are reprinted, because
+/// other registries reject comments in JSON.
 fn parse_one(draft: &Draft, sources: &Sources) -> Result<(Schema, Definition), SchemaError> {
     let sources: Vec<_> = sources.iter().map(|(name, text)| Source { name, text }).collect();
     let mut definition = draft.definition.clone();
@@ -167,7 +169,8 @@ fn parse_one(draft: &Draft, sources: &Sources) -> Result<(Schema, Definition), S
     Ok((schema, definition))
 }
 
-/// Finds out of each draft whether it exists, and else whether it is compatible. `coming` is applied before them.
+/// Checks for each draft whether the registry already has it, and otherwise whether it is compatible. `coming` has the
+/// versions and configs that will be applied before the drafts.
 pub(super) async fn review(registry: &Registry, drafts: &Drafts, coming: &Contents) -> Result<Vec<Candidate>, Failure> {
     let mut reviewed: Vec<Candidate> = Vec::new();
     for mut candidate in parse(Some(registry), drafts, coming).await? {

@@ -11,9 +11,9 @@ use super::files::{self, Root, SchemaOrigin, identity};
 use crate::failure::Failure;
 use crate::input;
 
-/// Files and folders that are looked at for a type of Avro, or an `$id`.
+/// The maximum number of files and folders that are searched for an Avro type or an `$id`.
 const MAX_ENTRIES: usize = 100_000;
-/// All schemas among them.
+/// The maximum total size of the schema files that a search reads.
 const MAX_BYTES: usize = 256 << 20;
 const ADVICE: &str = "add an import path with -I, or name a subject that has it as a reference";
 
@@ -22,7 +22,7 @@ pub(super) struct Search {
     import_paths: Vec<PathBuf>,
     root_folder: PathBuf,
     base: PathBuf,
-    /// Paths and texts, once a type or an `$id` was looked for.
+    /// The paths and texts of the candidate schema files, cached by the first search for an Avro type or an `$id`.
     files: Option<Vec<(PathBuf, String)>>,
 }
 
@@ -90,7 +90,7 @@ impl Search {
         }
     }
 
-    /// Of several files that define a type, the one that is named after it wins.
+    /// Finds the file that defines an Avro type. If several do, the one named after the type is preferred.
     fn find_type(&mut self, name: &str, missing: impl Fn(String) -> Failure) -> Result<PathBuf, Failure> {
         if self.files.is_none() {
             self.files = Some(self.read_files("avsc")?);
@@ -129,7 +129,8 @@ impl Search {
         }
     }
 
-    /// Reads those beside the root, and all below the import paths. Links to folders are not followed.
+    /// Reads the files with this extension in the root schema's folder and, recursively, in the import paths. Symbolic
+    /// links to folders are not followed.
     fn read_files(&self, extension: &str) -> Result<Vec<(PathBuf, String)>, Failure> {
         let mut folders: Vec<_> = self.import_paths.iter().map(|folder| (folder.clone(), true)).collect();
         folders.push((self.root_folder.clone(), false));

@@ -99,7 +99,7 @@ pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
     output::table(&names, &rows)
 }
 
-/// Returns nothing for a subject that was deleted since it was listed.
+/// Returns the latest version of a subject, or `None` if the subject was deleted since it was listed.
 async fn latest(registry: &Registry, subject: &str, with_deleted: bool) -> Result<Option<SubjectVersion>, Failure> {
     match registry.version(subject, None, SoftDeleted::Exclude).await {
         Err(error) if error.kind() != RegistryErrorKind::NotFound => Err(error.into()),
@@ -149,7 +149,7 @@ async fn by_id(registry: &Registry, id: &str) -> Result<(Definition, Value), Fai
     Ok((registry.schema(context.as_deref(), id).await?, json!({ "id": id })))
 }
 
-/// Adds a similar subject to the failure, if this one does not exist.
+/// Adds a suggestion of a similar subject name to a not-found error, if `subject` does not exist.
 pub(super) async fn suggesting<T>(
     registry: &Registry,
     subject: &str,
@@ -169,7 +169,7 @@ pub(super) async fn suggesting<T>(
 
 /// Indents JSON that is on one line. The order of keys and the spelling of numbers stay, since they decide a schema's id.
 fn indented(json: &str) -> String {
-    /// Deeper levels would make the output grow with the square of the input.
+    /// The maximum indentation depth. Without it, the output could grow with the square of the input.
     const MAX_INDENT: usize = 32;
     if json.trim().contains('\n') {
         return json.trim_end().to_owned();

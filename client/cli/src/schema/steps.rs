@@ -14,9 +14,10 @@ use crate::{acl, output};
 pub(super) const IMPORT: &str = "IMPORT";
 pub(super) const READWRITE: &str = "READWRITE";
 
-/// What makes a change.
+/// The registry operation that carries out one change of a schema plan.
 pub(crate) enum SchemaStep {
-    /// A subject has the mode `IMPORT` only while its versions are imported, and `mode_after` from then on.
+    /// Imports a schema version. Its subject has the mode `IMPORT` only while its versions are imported, and
+    /// `mode_after` from then on.
     Import {
         version: Box<SubjectVersion>,
         mode_after: Option<String>,
@@ -31,7 +32,8 @@ pub(crate) enum SchemaStep {
 }
 
 impl SchemaPlan {
-    /// Makes the changes, which are the first of `total`.
+    /// Applies the plan's changes to the registry. They are the first of the `total` changes that an error message
+    /// counts.
     pub(crate) async fn make(&self, registry: &Registry, total: usize) -> Result<(), Failure> {
         for (done, change) in self.changes.iter().enumerate() {
             let subject = self.imported_subject(done);
@@ -59,7 +61,8 @@ impl SchemaPlan {
 }
 
 impl SchemaStep {
-    /// `is_first` and `is_last` say where an import is among those of its subject that follow each other.
+    /// Applies this step to the registry. `is_first` and `is_last` mark the ends of a run of imports into one subject,
+    /// where the subject enters and leaves the mode `IMPORT`.
     async fn make(&self, registry: &Registry, is_first: bool, is_last: bool) -> Result<(), Failure> {
         match self {
             Self::Import { version, mode_after } => {

@@ -17,15 +17,16 @@ use crate::output;
 const OLDEST: (u32, u32) = (1, 5);
 const INSTALL: &str = "install it with `pipx install duckdb-cli`, or as https://duckdb.org/install says; --duckdb names one \
                        that is not on the PATH";
-/// Comes before the facts, because the user's ~/.duckdbrc may print something, too. So may a warning,
-/// whose colour code ends on the same line.
+/// The marker printed before DuckDB's version and settings, to find them in its output. The user's `~/.duckdbrc` may
+/// print something too, and so may a warning, whose colour code ends on the same line.
 const MARK: &str = "highwater:";
 const FACTS: &str = "version(), current_setting('autoinstall_known_extensions'), \
                      (SELECT string_agg(extension_name, ' ') FROM duckdb_extensions() WHERE installed OR loaded)";
-/// Logins that DuckDB has no use for, and that a query could read.
+/// The environment variables with credentials that are hidden from DuckDB, which does not need them and where a query
+/// could read them.
 const SECRET_VARIABLES: [&str; 3] = ["HIGHWATER_PASSWORD", "HIGHWATER_CATALOG_TOKEN", "HIGHWATER_CATALOG_SECRET"];
 
-/// A program that is new enough.
+/// A DuckDB executable whose version is new enough.
 pub(super) struct DuckDb {
     program: PathBuf,
     version: String,
@@ -162,7 +163,8 @@ fn unstartable(program: &Path, error: &std::io::Error) -> Failure {
     })
 }
 
-/// A process. Dropping it, as after a signal, ends the process before its files are deleted, and repairs the terminal.
+/// A running DuckDB process. Dropping it, for example after a signal, ends the process before its files are deleted,
+/// and restores the terminal's settings.
 struct Running {
     child: Child,
     terminal: Option<Termios>,

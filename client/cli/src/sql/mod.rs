@@ -110,7 +110,8 @@ impl SqlArguments {
         self.command.is_empty() && std::io::stdin().is_terminal()
     }
 
-    /// Finding the columns of that view takes a look at each record, which statements that do not name it are spared.
+    /// Whether the SQL statements might use the view of current rows. Finding that view's columns requires scanning
+    /// every record, which is skipped if no statement names it.
     fn may_read_current_rows(&self) -> bool {
         self.command.is_empty()
             || self.command.iter().any(|text| text.starts_with('.') || text.to_lowercase().contains(CURRENT))
@@ -184,7 +185,8 @@ async fn decoded_input(folder: &str) -> Result<File, Failure> {
     Ok(File::open(path)?)
 }
 
-/// Starts what may block for ever. Unlike a task, the thread does not delay the end of the process.
+/// Runs work that may block indefinitely on a separate thread. Unlike a blocking task, the thread does not delay the
+/// exit of the process.
 fn in_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> impl Future<Output = T> {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || sender.send(work()).is_ok());

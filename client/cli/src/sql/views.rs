@@ -21,19 +21,20 @@ use crate::failure::Failure;
 use crate::output::escaped;
 use crate::progress::Progress;
 
-/// What the variables with a table's keys begin with. DuckDB would use those of `AWS` for all other buckets, too.
+/// The prefix of the environment variables that pass a table's S3 credentials to DuckDB. With the prefix `AWS`, DuckDB
+/// would use them for all other buckets too.
 const KEY_VARIABLES: &str = "HIGHWATER_TABLE";
 
-/// What DuckDB gets.
+/// The input for DuckDB: the script that creates the views, their names, and the S3 credentials.
 #[derive(Default)]
 pub(super) struct Views {
     pub(super) script: String,
     pub(super) names: Vec<String>,
-    /// For each table in S3, what its variables begin with, and their values.
+    /// For each table in S3, the prefix of its environment variables, and its credentials.
     pub(super) keys: Vec<(String, Keys)>,
 }
 
-/// Fills the folder at `path`.
+/// Writes the data files of all queried topics and tables into the folder at `path`, and returns the views over them.
 pub(super) async fn prepare(arguments: &SqlArguments, path: &str, duckdb: Option<&DuckDb>) -> Result<Views, Failure> {
     let mut views = Views::default();
     for (index, input) in inputs(arguments).await?.iter().enumerate() {
@@ -151,7 +152,8 @@ async fn watch_for_changes(
     Ok(())
 }
 
-/// Returns the writer, which may still hold the last records.
+/// Reads the records of a topic into files in `folder`. Returns the writer, which may still buffer the last records,
+/// and which records may be missing.
 async fn read_topic(
     arguments: &SqlArguments,
     name: &str,
@@ -227,7 +229,8 @@ async fn read_topic(
     Ok((writer, missing))
 }
 
-/// Says where a JSON field is if another column has its name. A query for that name would get the other column.
+/// Prints the column name of each JSON field that was renamed because another column has its name. A query for the
+/// field's name would get that other column.
 fn name_renamed_fields(topic: &str, format: &Format) {
     let Format::Json(columns) = format else { return };
     for column in columns {

@@ -10,7 +10,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
 
-/// Subscriptions whose offsets are requested at the same time.
+/// The maximum number of subscriptions whose offsets are requested concurrently.
 const CONCURRENT_REQUESTS: usize = 16;
 
 /// Arguments of `subscription list`.

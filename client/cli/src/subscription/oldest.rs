@@ -14,7 +14,8 @@ const FETCH_WAIT: Duration = Duration::from_millis(10);
 
 type Timestamps = BTreeMap<(String, i32), i64>;
 
-/// Reads the record at the start of each partition that has lag. That needs the right to read it, so some may be missing.
+/// Returns the timestamp of the oldest unfinished record in each partition that has lag. This needs permission to read
+/// the records, so some may be missing.
 pub(super) async fn timestamps(client: &Client, offsets: &[ShareGroupOffset]) -> Timestamps {
     let mut timestamps = Timestamps::new();
     let _incomplete = tokio::time::timeout(TIMEOUT, read(client, offsets, &mut timestamps)).await;

@@ -14,7 +14,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
 
-/// Transactions that are described at the same time.
+/// The maximum number of transactions that are described concurrently.
 const CONCURRENT_REQUESTS: usize = 16;
 /// Stands for all states in which a transaction holds up consumers.
 const OPEN: &str = "open";

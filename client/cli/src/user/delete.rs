@@ -40,7 +40,7 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A new user of the same name would have the ACLs of the old one.
+/// Prints a note if ACLs still name a deleted user. A new user of the same name would inherit them.
 async fn mention_acls(client: &Client, user: &str) {
     let filter = AclFilter { principal: Some(format!("User:{user}")), ..AclFilter::default() };
     // Fails where ACLs are off.
@@ -54,7 +54,7 @@ async fn mention_acls(client: &Client, user: &str) {
     }
 }
 
-/// Older releases let them go on.
+/// Prints a note for each subscription that a deleted user owns. In older releases, such subscriptions keep delivering.
 async fn mention_subscriptions(client: &Client, user: &str) {
     // Fails with Apache Kafka.
     for subscription in client.admin().list_subscriptions().await.unwrap_or_default() {

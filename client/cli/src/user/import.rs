@@ -139,7 +139,7 @@ fn summarize(arguments: &ImportArguments, users: &[StoredUser], results: &[UserR
     }
 }
 
-/// An earlier import may have created users that Kafka has deleted since.
+/// Prints a note for each user that was deleted in Kafka but exists here, where an earlier import may have created it.
 async fn mention_deleted(admin: &Admin, deleted: &[String]) {
     if deleted.is_empty() {
         return;

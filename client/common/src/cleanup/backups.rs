@@ -7,8 +7,8 @@ use highwater_client::internal::AdminSynonymsExt;
 use super::settings::{DELETE_DELAY, Layers};
 use super::{Alteration, SOON_MS};
 
-/// Returns a sentence for each deleted topic, and one for the earlier backups, that can be restored now and not after
-/// these changes.
+/// Returns warnings about backups that can be restored now but not after these setting changes: one for each deleted
+/// topic, and one for the cluster's earlier backups.
 pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Result<Vec<String>> {
     if alterations.is_empty() {
         return Ok(Vec::new());
@@ -36,7 +36,8 @@ pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_
     Ok(sentences)
 }
 
-/// Returns the shortest delay to which a broker with a bucket is lowered. Any broker may come to do the deleting.
+/// Returns the shortest new `remote.delete.delay.ms` among the brokers with a bucket for which the changes lower it.
+/// All brokers count, because any of them may end up doing the deletion.
 async fn lowered_delay_ms(admin: &Admin, alterations: &[Alteration<'_>]) -> Result<Option<i64>> {
     let keys = [DELETE_DELAY.0.to_owned()];
     let cluster = admin.describe_cluster().await?;

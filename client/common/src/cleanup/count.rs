@@ -11,10 +11,11 @@ use super::{SOON_MS, uncounted};
 use crate::remote::Remote;
 use crate::{units, wording};
 
-/// The start of a partition, its end, the first record that is young enough, and the first that is so before the change.
+/// The number of offsets looked up per partition: its start, its end, and the first record within the time limit after
+/// the change and before it.
 const LOOKUPS: usize = 4;
 
-/// A rule that a topic is about to get.
+/// A stricter cleanup rule that a topic is about to get.
 pub(super) struct Tightening<'a> {
     pub(super) topic: &'a Topic,
     pub(super) rule: Rule,
@@ -27,7 +28,7 @@ struct Sizes {
     remote: Remote,
 }
 
-/// Returns a sentence for each rule that deletes any record.
+/// Returns a warning for each new cleanup rule that would delete records.
 pub(super) async fn describe(admin: &Admin, tightenings: &[Tightening<'_>], now_ms: i64) -> Result<Vec<String>> {
     if tightenings.is_empty() {
         return Ok(Vec::new());
@@ -136,7 +137,7 @@ impl Sizes {
     }
 }
 
-/// Returns `part` in `whole` of an amount, and at most all of it.
+/// Returns `amount * part / whole`, capped at `amount`.
 fn share(amount: i64, part: i64, whole: i64) -> i64 {
     if part >= whole {
         return amount;

@@ -20,9 +20,10 @@ pub use self::settings::Cleanup;
 use self::settings::{Layers, SETTINGS};
 use crate::wording;
 
-/// Records that expire within this time count as deleted at once. By default, retention is checked so often.
+/// Records that expire within this time count as deleted at once. It is the default interval between retention checks.
 pub const SOON_MS: i64 = 300_000;
-/// The change may be what frees a full disk, so it waits no longer for the numbers.
+/// The timeout for counting the records that a setting change would delete. The change may be needed to free a full
+/// disk, so it must not wait longer.
 const COUNT_TIME: Duration = Duration::from_secs(8);
 const TOPICS_PER_REQUEST: usize = 500;
 
@@ -133,7 +134,8 @@ async fn hidden_topics_warning(admin: &Admin, alterations: &[Alteration<'_>]) ->
     Ok((!hidden.is_empty()).then(|| format!("this may delete records of {topics} that you may not describe")))
 }
 
-/// Each broker may have defaults of its own. Those of the leaders count, and those of an altered broker as soon as it leads.
+/// Returns the brokers whose default settings govern a topic's cleanup: its partition leaders, and every altered
+/// broker, whose defaults apply as soon as it becomes a leader.
 fn deciding_brokers(topic: &Topic, alterations: &[Alteration<'_>]) -> BTreeSet<i32> {
     let mut brokers: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.leader).collect();
     brokers.retain(|leader| *leader >= 0);

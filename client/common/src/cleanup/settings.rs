@@ -6,7 +6,8 @@ use highwater_client::admin::{ConfigChange, ConfigEntry, ConfigResource};
 
 use super::Alteration;
 
-/// Each with Kafka's default, which brokers do not always list.
+/// The topic settings that affect the deletion of records, each with Kafka's default, which brokers do not always
+/// report.
 pub(super) const SETTINGS: [(&str, &str); 7] = [
     ("cleanup.policy", "delete"),
     ("retention.ms", "604800000"),
@@ -18,17 +19,17 @@ pub(super) const SETTINGS: [(&str, &str); 7] = [
 ];
 /// The setting of brokers that keeps deleted topics in the bucket, with its default.
 pub(super) const DELETE_DELAY: (&str, &str) = ("remote.delete.delay.ms", "86400000");
-/// The nearest first.
+/// The sources of a setting's value, in order of precedence.
 const SOURCES: [&str; 5] = ["topic", "broker", "cluster", "startup", "default"];
 
 /// How a topic deletes records.
 #[derive(Clone, Copy, Debug)]
 pub struct Cleanup {
-    /// `None` if no age deletes records.
+    /// The retention time, or `None` if records are not deleted by age.
     pub retention_ms: Option<i64>,
     /// The size limit of a partition, or `None` if size deletes no records.
     pub retention_bytes: Option<i64>,
-    /// Whether it is compacted.
+    /// Whether the topic is compacted.
     pub compacts: bool,
     /// `min.compaction.lag.ms`, or `None` without compaction.
     compaction_lag_ms: Option<i64>,
@@ -57,7 +58,7 @@ impl Cleanup {
         Layers::of(entries).cleanup()
     }
 
-    /// Returns the rules that delete records which other settings keep.
+    /// Returns the cleanup rules of these settings that delete records which the settings `before` would keep.
     pub(super) fn rules_beyond(self, before: Self) -> Vec<Rule> {
         let lowered = |old: Option<i64>, new: Option<i64>| new.filter(|new| old.is_none_or(|old| *new < old));
         let mut rules = Vec::new();
@@ -92,7 +93,7 @@ impl Layers {
         Self(values)
     }
 
-    /// Makes the changes that concern this broker, and this topic on it.
+    /// Returns these values after applying the changes to the cluster defaults, to `broker` and to `topic`.
     pub(super) fn after(mut self, alterations: &[Alteration<'_>], topic: Option<&str>, broker: i32) -> Self {
         for (resource, changes) in alterations {
             let source = match resource {
@@ -167,12 +168,14 @@ fn name_of(change: &ConfigChange) -> &str {
     }
 }
 
-/// Returns the setting that a name stands for, and the name's unit.
+/// Maps a setting name to the tracked setting that it stands for, including the bucket's delete delay. Also returns the
+/// factor that converts its value to that setting's unit.
 fn known_setting(name: &str) -> Option<(&'static str, i64)> {
     if name == DELETE_DELAY.0 { Some((DELETE_DELAY.0, 1)) } else { topic_setting(name) }
 }
 
-/// Returns the setting of topics that a name of a topic or a broker stands for, and the name's unit.
+/// Maps the name of a topic or broker setting to the topic setting that it stands for. Also returns the factor that
+/// converts its value, such as 3,600,000 for `log.retention.hours`.
 fn topic_setting(name: &str) -> Option<(&'static str, i64)> {
     match name.strip_prefix("log.cleaner.").or_else(|| name.strip_prefix("log.")).unwrap_or(name) {
         "retention.hours" => Some(("retention.ms", 3_600_000)),

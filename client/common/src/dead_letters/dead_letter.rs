@@ -7,28 +7,29 @@ use uuid::Uuid;
 use super::DeadLetterId;
 use crate::record::CliRecord;
 
-/// What a letter says. Its writer has chosen all of it.
+/// A dead letter: the report of a record that a share group or subscription failed to process. All fields come from its
+/// writer, and are not verified.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeadLetter {
-    /// The group that gave the record up.
+    /// The group that failed to process the record.
     pub group: String,
-    /// The topic of that record.
+    /// The topic of the failed record.
     pub topic: String,
-    /// The id of that topic. Apache Kafka does not write it.
+    /// The id of the failed record's topic. Apache Kafka does not write it.
     pub topic_id: Option<Uuid>,
     /// The record's partition.
     pub partition: i32,
     /// The record's offset.
     pub offset: i64,
-    /// An epoch of the partition's leader in which it had that offset. Apache Kafka does not write it.
+    /// A leader epoch in which the partition had the failed record at its offset. Apache Kafka does not write it.
     pub leader_epoch: Option<i32>,
-    /// How often it was delivered.
+    /// How many times the record was delivered.
     pub delivery_count: Option<u32>,
-    /// Why it failed.
+    /// Why processing the record failed.
     pub reason: String,
     /// Whether the letter has the record's key and value.
     pub is_copy: bool,
-    /// Whether the group's queue keeps it, in place of a topic.
+    /// Whether the dead letter is kept in the group's queue, instead of in a dead-letter topic.
     pub is_kept: bool,
     /// The letter itself, without the headers that the fields above come from. A kept letter has the position of its
     /// record.
@@ -73,13 +74,14 @@ impl DeadLetter {
         })
     }
 
-    /// Returns its name.
+    /// Returns the id by which users refer to this dead letter.
     pub fn id(&self) -> DeadLetterId {
         let topic = self.is_kept.then(|| self.record.topic.clone());
         DeadLetterId { topic, partition: self.record.partition, offset: self.record.offset }
     }
 
-    /// Returns its copy as a new record of a topic with this many partitions. With the old time, it could expire at once.
+    /// Returns the dead letter's copy of the failed record as a new record for its original topic, which has
+    /// `partitions` partitions. The timestamp is dropped, because with the old one the record could expire at once.
     pub(super) fn copy(&self, partitions: usize) -> Record {
         let partition = Some(self.partition).filter(|at| usize::try_from(*at).is_ok_and(|at| at < partitions));
         let topic = self.topic.as_str().into();

@@ -9,14 +9,15 @@ use super::{DeadLetterError, DeadLetterRange, DeadLetters, Selection};
 /// What [`DeadLetters::discard`] has done.
 #[derive(Debug, Default)]
 pub struct Discarded {
-    /// The number of letters that no longer wait.
+    /// The number of dead letters that were discarded.
     pub letters: i64,
     /// The records that stay, because they block a subscription, which keeps retrying them.
     pub blocking: Vec<DeadLetterRange>,
 }
 
 impl DeadLetters {
-    /// Makes the group forget the letters that it keeps. Those in a topic stay there, and only stop waiting.
+    /// Discards the selected dead letters. Those in the group's queues are removed; those in a dead-letter topic stay
+    /// there, but no longer count as waiting.
     pub async fn discard(&self, selection: &Selection) -> Result<Discarded, DeadLetterError> {
         if let Selection::Chosen(chosen) = selection
             && let Some(topic) = &self.topic

@@ -15,7 +15,7 @@ use crate::assignment::assign_from;
 use crate::position::{Position, resolve};
 use crate::wording;
 
-/// The most letters of one step.
+/// The maximum number of dead letters that one step returns.
 const STEP_LETTERS: i64 = 1000;
 /// How long to wait for the log starts, and for the ends of leader epochs.
 const LOOKUP_WAIT: Duration = Duration::from_secs(2);
@@ -24,18 +24,18 @@ const RECORDS_WAIT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Size of the consumer's buffer.
 const BUFFER_BYTES: usize = 4 << 20;
-/// The reason of a record in a merged range.
+/// The failure reason shown for a record in a merged range, which contains both failed and finished records.
 const MAY_HAVE_FAILED: &str = "failed or finished: the queue has merged its oldest failures";
 
-/// The kept letters that a selection means.
+/// The selected dead letters that a group's queues keep, as opposed to those in a dead-letter topic.
 #[derive(Debug, Default)]
 pub(super) struct KeptLetters {
     pub(super) ranges: VecDeque<FailedRecords>,
 }
 
 impl KeptLetters {
-    /// Selects among the failed records of a group. `has_topic` says whether a letter's name without a topic is one in
-    /// a topic.
+    /// Selects among the failed records of a group. With `has_topic`, a dead letter id without a topic name refers to
+    /// the dead-letter topic, and is ignored here.
     pub(super) fn select(
         failed: &[FailedRecords],
         selection: &Selection,
@@ -77,7 +77,8 @@ impl KeptLetters {
         Ok(Self { ranges })
     }
 
-    /// Takes out the merged ranges, which have finished records too. Returns a sentence about each.
+    /// Removes the merged ranges from the selection, because they also contain finished records. Returns a message
+    /// about each.
     pub(super) fn take_merged(&mut self) -> Vec<String> {
         let mut sentences = Vec::new();
         for range in &self.ranges {

@@ -9,12 +9,13 @@ use highwater_client::{Error, Kind};
 use super::kept::KeptLetters;
 use super::{DeadLetterError, DeadLetters};
 
-/// The topics that are not promoted yet, each with the name of its mirror.
+/// The mirrored topics that are not promoted yet, each with the name of its mirror.
 #[derive(Debug, Default)]
 pub(crate) struct MirroredTopics(BTreeMap<String, String>);
 
 impl MirroredTopics {
-    /// Asks the cluster. The result is empty for Apache Kafka, and for a client that may not see mirrors.
+    /// Fetches the mirrored topics from the cluster. The result is empty for Apache Kafka, and for a client that may
+    /// not see mirrors.
     pub(crate) async fn describe(admin: &Admin) -> Result<Self, Error> {
         let mirrors = match admin.describe_mirrors().await {
             Err(error) if matches!(error.kind(), Kind::Protocol | Kind::Denied) => Vec::new(),

@@ -38,7 +38,7 @@ pub use crate::subscription::SUBSCRIPTION_TOPIC_SETTING;
 
 /// The setting of a group that names the topic of its letters.
 pub const GROUP_TOPIC_SETTING: &str = "errors.deadletterqueue.topic.name";
-/// The setting by which a topic takes the letters of share groups.
+/// The topic setting that allows share groups to write their dead letters to a topic.
 pub const CONSENT_SETTING: &str = "errors.deadletterqueue.group.enable";
 /// The feature level from which on queues keep their failed records.
 const KEPT_LETTERS_LEVEL: i16 = 17;
@@ -78,7 +78,8 @@ pub struct DeadLetters {
     subscribed: Option<BTreeSet<String>>,
 }
 
-/// Returns the id of the group whose offsets say how far the letters of `group` have been sent again.
+/// Returns the id of the consumer group whose committed offsets record how far the dead letters of `group` have been
+/// resent.
 pub fn progress_group(group: &str) -> String {
     format!("{group}.resent-letters")
 }

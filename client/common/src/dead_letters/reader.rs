@@ -12,13 +12,13 @@ use super::kept::{KeptLetters, add_contents};
 use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetters};
 use crate::assignment::assign_from;
 
-/// The most records of one step.
+/// The maximum number of records that one step reads.
 const STEP_RECORDS: usize = 1000;
 /// Size of the consumer's buffer.
 const BUFFER_BYTES: usize = 4 << 20;
 /// How often to check whether a range has ended without a record.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// How long a partition may give nothing.
+/// How long reading a partition may make no progress before it fails.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the letters of a group, in steps.
@@ -32,7 +32,7 @@ pub struct DeadLetterReader {
     consumer: Option<Consumer>,
     /// The number of records so far that are no letters, or letters of other groups.
     pub skipped: u64,
-    /// A sentence about each range of failed records that is left out, because it has finished ones too.
+    /// A message about each merged range of failed records that is skipped because it also contains finished records.
     pub merged: Vec<String>,
 }
 

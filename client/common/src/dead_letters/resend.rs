@@ -10,23 +10,24 @@ use uuid::Uuid;
 use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetterReader, DeadLetters, Selection, progress_group};
 use crate::wording;
 
-/// What became of a letter.
+/// The result of resending one dead letter.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
     /// The group gets the record again, and no other group does.
     Resent,
     /// The letter's copy is a new record of the topic, which every group gets.
     Copied,
-    /// For this reason the record cannot be sent, but the letter's copy could be.
+    /// The original record cannot be redelivered, for the given reason, but the dead letter's copy of it could be
+    /// produced.
     NeedsCopy(String),
-    /// For this reason the letter can never be sent.
+    /// The dead letter can never be resent, for the given reason.
     Impossible(String),
-    /// For this reason it was not sent. Another try may succeed.
+    /// Resending failed for the given reason. A retry may succeed.
     Failed(String),
 }
 
 impl Outcome {
-    /// Returns its name in JSON.
+    /// Returns the outcome's name in JSON output.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Resent => "resent",
@@ -60,7 +61,7 @@ pub struct Resender {
     sources: BTreeMap<String, Topic>,
     may_copy: bool,
     keeps_progress: bool,
-    /// The outcomes of the last step count, so an error after them waits for the next one.
+    /// An error that is deferred to the next call, so that the outcomes of the step before it can still be returned.
     error: Option<DeadLetterError>,
     is_stopped: bool,
 }
@@ -150,13 +151,14 @@ impl Resender {
         self.reader.skipped
     }
 
-    /// Returns a sentence about each range of failed records that is not sent, because it has finished ones too.
+    /// Returns a message about each merged range of failed records that is not resent because it also contains finished
+    /// records.
     pub fn merged(&self) -> &[String] {
         &self.reader.merged
     }
 
-    /// Sends letters that their queue keeps. It forgets those that are sent, and is told to forget those that never can
-    /// be.
+    /// Resends dead letters that are kept in their queue. The queue drops those that were resent, and this also
+    /// discards those that can never be resent.
     async fn send_kept(&mut self, letters: Vec<DeadLetter>) -> Vec<(DeadLetter, Outcome)> {
         let outcomes = self.send(&letters).await;
         self.is_stopped = outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_)));
@@ -255,8 +257,9 @@ fn without_record(letter: &DeadLetter, reason: &str) -> Outcome {
     }
 }
 
-/// Returns the first failed letter after the last one that was sent. An earlier one cannot wait, or the next time would
-/// send some twice: the user has to choose it.
+/// Returns the index of the first failed dead letter after the last one that was resent, which is where the next run
+/// starts. Starting at an earlier failure would resend some letters twice, so the user has to select such a letter
+/// explicitly.
 fn first_still_waiting(outcomes: &[Outcome]) -> Option<usize> {
     let unsent = outcomes.iter().rposition(|outcome| outcome.reason().is_none()).map_or(0, |last| last + 1);
     (unsent..outcomes.len()).find(|at| matches!(outcomes[*at], Outcome::Failed(_)))

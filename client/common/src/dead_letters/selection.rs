@@ -8,9 +8,9 @@ use std::sync::Arc;
 /// Which letters of a group are meant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Selection {
-    /// Those that no earlier sending of all waiting letters has passed.
+    /// The dead letters that are still waiting: no earlier resend of all waiting letters has moved past them.
     Waiting,
-    /// All that the topic has.
+    /// All dead letters that are still stored.
     All,
     /// The letters in these ranges, even if they were sent before.
     Chosen(Vec<DeadLetterRange>),
@@ -29,7 +29,8 @@ pub struct DeadLetterId {
 /// The letters from one offset to another, both included.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DeadLetterRange {
-    /// As in [`DeadLetterId`].
+    /// The topic of the failed records, if their queue keeps the dead letters, as in [`DeadLetterId`]. With `None`, the
+    /// partition and offsets refer to the dead-letter topic.
     pub topic: Option<Arc<str>>,
     pub partition: i32,
     pub first: i64,

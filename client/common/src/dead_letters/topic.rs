@@ -5,18 +5,19 @@ use highwater_client::{Error, ErrorCode};
 
 use super::CONSENT_SETTING;
 
-/// The setting by which a group's letters have the records themselves.
+/// The group setting that makes dead letters include a copy of the failed record.
 pub const COPY_SETTING: &str = "errors.deadletterqueue.copy.record.enable";
 
 const MAX_BYTES: &str = "max.message.bytes";
 const RETENTION: &str = "retention.ms";
-/// What a letter may add to the size of its record.
+/// The allowance for the headers that a dead letter adds to the size of the failed record.
 const HEADER_BYTES: i64 = 64 * 1024;
-/// The default of [`RETENTION`]. Letters wait for people, so a source with less does not shorten their time.
+/// The default of [`RETENTION`], one week. Dead letters wait for a person, so a source topic with a shorter retention
+/// does not shorten theirs.
 const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
-/// Describes a topic that has room for the records of its sources, and keeps them as long. A source does not count if it does
-/// not exist yet, or if the user may not see its settings.
+/// Returns the definition of a dead-letter topic whose maximum record size and retention are at least those of its
+/// source topics. A source is ignored if it does not exist yet, or if the user may not read its settings.
 async fn new_topic(admin: &Admin, topic: &str, mut sources: Vec<String>) -> Result<NewTopic, Error> {
     let mut new = NewTopic::new(topic);
     sources.sort();
@@ -47,7 +48,8 @@ fn is_missing(error: &Error) -> bool {
     error.code() == Some(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// Lets a topic take the letters of share groups. Returns `created` or `changed`, or nothing if it took them already.
+/// Creates or alters a topic so that it accepts the dead letters of share groups. Returns `created` or `changed`, or
+/// `None` if it accepted them already.
 pub async fn prepare_group_topic(
     admin: &Admin,
     group: &str,
@@ -73,9 +75,9 @@ pub async fn prepare_group_topic(
     }
 }
 
-/// Creates the topic for a subscription's letters if it is missing, and returns whether it was.
-///
-/// `check` is a dry run of the change, and `sources` its setting `topics`: a change with another mistake creates nothing.
+/// Creates a subscription's dead-letter topic if it is missing, and returns whether it was missing. `check` is a dry
+/// run of the subscription change, so that nothing is created if the change is invalid for another reason. `sources` is
+/// the change's `topics` setting.
 pub async fn prepare_subscription_topic<T>(
     admin: &Admin,
     name: &str,

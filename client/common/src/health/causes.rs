@@ -9,7 +9,7 @@ use super::faults::Faults;
 use super::{Cause, Problem};
 use crate::wording;
 
-/// How many topics, and how many reasons of silent brokers, a problem names.
+/// The maximum number of topics, and of reasons for unreachable brokers, that a problem lists.
 const EXAMPLES: usize = 3;
 
 /// What the brokers report.
@@ -207,7 +207,8 @@ impl Symptoms {
         joining
     }
 
-    /// Whether the other brokers still count a broker as in sync somewhere. Perhaps only this client cannot reach it.
+    /// Whether a broker is still in the in-sync replicas of any partition. If so, perhaps only this client cannot reach
+    /// it.
     fn is_heard(&self, broker: i32) -> bool {
         self.partitions().any(|partition| partition.isr.contains(&broker))
     }

@@ -9,7 +9,7 @@ use super::causes::Symptoms;
 use super::{Cause, Problem};
 use crate::wording;
 
-/// What the nodes say about such problems. Apache Kafka and older releases say nothing.
+/// The faults that nodes report and that need an operator. It is empty for Apache Kafka and older releases.
 #[derive(Default)]
 pub(super) struct Faults {
     /// The brokers that have exited, each with the reason.
@@ -55,7 +55,7 @@ impl Faults {
 }
 
 impl Symptoms {
-    /// Returns these problems, the most urgent first.
+    /// Returns the problems that need an operator, such as stuck disks and unusable replicas, the most urgent first.
     pub(super) fn lasting_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (id, refusal) in &self.faults.refusals {

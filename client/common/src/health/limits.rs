@@ -7,7 +7,8 @@ use tokio::time::timeout;
 use crate::prefix_limits;
 use crate::silence::ANSWER_TIMEOUT;
 
-/// Apache Kafka and older releases have no limits.
+/// Returns warnings about the cluster's prefix limits. There are none for Apache Kafka and older releases, which have
+/// no such limits.
 pub(super) async fn warnings(admin: &Admin) -> Vec<String> {
     let Ok(Ok(limits)) = timeout(ANSWER_TIMEOUT, admin.list_limits(None)).await else { return Vec::new() };
     limits.iter().filter_map(warning).collect()

@@ -27,14 +27,14 @@ use self::faults::Faults;
 use crate::remote::{BucketSummary, Remote};
 use crate::silence::{ANSWER_TIMEOUT, first_answer, silent_brokers};
 
-/// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
-/// The setting below which a node rejects records.
+/// The setting with the free disk space below which a node rejects records. Apache Kafka does not have it.
 pub const FREE_SPACE_FLOOR: &str = "log.free.space.floor.bytes";
-/// The setting that lets clients without a login or right in. Apache Kafka does not have it.
+/// The setting that can be turned off to admit clients without authentication or permissions. Apache Kafka does not
+/// have it.
 const ENFORCE: &str = "security.enforce";
 /// Time limit for the lists of brokers and partitions.
 const LISTS_WITHIN: Duration = Duration::from_secs(5);
-/// How long before a certificate expires the broker is named.
+/// How long before a broker's certificate expires the health check starts to warn.
 pub const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The result of [`check`].

@@ -11,10 +11,11 @@ use super::causes::examples;
 use super::{Cause, Problem, second_cluster};
 use crate::silence::ANSWER_TIMEOUT;
 
-/// A fenced node is most likely down. But if it is only cut off, no other node can say so.
+/// The short timeout for asking a fenced node about its faults. It is most likely down, but if it is only cut off from
+/// its peers, no other node can report that.
 pub(super) const FENCED_WITHIN: Duration = Duration::from_millis(300);
 
-/// Returns what the nodes know together.
+/// Asks every node for the faults that it has detected, and returns their union.
 pub(super) async fn ask(admin: &Admin, cluster: &ClusterDescription) -> BTreeSet<NodeFault> {
     let requests = cluster.brokers.iter().map(|broker| {
         let within = if cluster.fenced.contains(&broker.id) { FENCED_WITHIN } else { ANSWER_TIMEOUT / 2 };

@@ -42,7 +42,7 @@ pub(super) async fn problems(client: &Client, cluster: &ClusterDescription) -> V
     problems
 }
 
-/// Returns the problem of a node that has noticed it.
+/// Returns the problem for a node that has detected that it formed a second cluster, and therefore serves no clients.
 pub(super) fn stopped(node: i32) -> Problem {
     Problem {
         kind: Cause::SecondCluster,

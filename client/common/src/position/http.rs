@@ -5,7 +5,8 @@ use std::str::FromStr;
 
 use super::Position;
 
-/// As seconds, these are the years 2001 to 2286. As milliseconds, they are a few weeks of 1970, which no caller means.
+/// Timestamps that were evidently given in seconds (the years 2001 to 2286). As milliseconds, they would be in a few
+/// weeks of 1970, which no caller means.
 pub(crate) const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 impl FromStr for Position {

@@ -55,7 +55,8 @@ pub fn check_not_deleted(
     }
 }
 
-/// `listed` has the log's start, its end, and an offset for each position.
+/// Resolves `positions` to offsets in one partition. `listed` has the log's start, its end, and then one listed offset
+/// for each position.
 fn resolve_in_partition<const N: usize>(positions: [Position; N], listed: Vec<i64>) -> [i64; N] {
     let mut listed = listed.into_iter();
     let start = listed.next().unwrap_or(-1);

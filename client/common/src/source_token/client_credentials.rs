@@ -10,17 +10,17 @@ use tokio::time::Instant;
 
 use crate::sso::{ProviderHttp, Url, reason};
 
-/// How long a token is used at most, and if the provider does not say when it ends.
+/// The maximum time for which an OAuth token is cached and reused.
 const LONGEST_USE: Duration = Duration::from_secs(600);
 const SHORTEST_USE: Duration = Duration::from_secs(1);
 
-/// A client at an identity provider. It is not `Debug`.
+/// The OAuth client credentials for an identity provider. It is not `Debug`, because it holds the secret.
 pub struct ClientCredentials {
     url: Url,
     id: String,
     secret: String,
     scope: Option<String>,
-    /// The last answer, and until when connections share it.
+    /// The cached result of the last token request, and the time until which connections reuse it.
     last: Mutex<Option<(Result<String, String>, Instant)>>,
 }
 
@@ -29,7 +29,8 @@ impl ClientCredentials {
         Self { url, id, secret, scope, last: Mutex::default() }
     }
 
-    /// Returns a token in the first half of its time, so that a connection that logs in again gets a newer one.
+    /// Returns an access token. A cached token is reused only in the first half of its lifetime, so that a connection
+    /// that reauthenticates gets a newer one.
     pub(super) async fn token(&self, http: &ProviderHttp) -> Result<String, String> {
         let mut last = self.last.lock().await;
         if let Some((token, until)) = &*last
@@ -45,7 +46,8 @@ impl ClientCredentials {
         token
     }
 
-    /// A provider takes the secret in a header or in the body, and does not say which.
+    /// Requests a token with the client secret in a header, and retries with it in the body if the provider rejects
+    /// that. Providers accept one or the other, and do not say which.
     async fn fetch(&self, http: &ProviderHttp) -> Result<BasicTokenResponse, String> {
         match self.request(http, AuthType::BasicAuth).await {
             Err(RequestTokenError::ServerResponse(_)) => {

@@ -12,24 +12,25 @@ use highwater_keystore::{KeyStore, Passwords};
 pub use self::client_credentials::ClientCredentials;
 use crate::sso::{ProviderHttp, secure_url};
 
-/// Where the identity provider hands out tokens. This and the next three have librdkafka's names.
+/// The property with the URL of the identity provider's token endpoint. All the OAuth properties have librdkafka's
+/// names.
 pub const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
-/// How the provider knows the mirror.
+/// The property with the mirror's OAuth client id.
 pub const CLIENT_ID: &str = "sasl.oauthbearer.client.id";
-/// Its password there.
+/// The property with the mirror's OAuth client secret.
 pub const CLIENT_SECRET: &str = "sasl.oauthbearer.client.secret";
-/// What to ask for.
+/// The property with the OAuth scope to request.
 pub const SCOPE: &str = "sasl.oauthbearer.scope";
 /// The region of a source in Amazon MSK that takes IAM.
 pub const IAM_REGION: &str = "sasl.iam.region";
-/// All properties of tokens. The client knows none of them.
+/// All properties for token authentication at a mirror's source. The Kafka client itself supports none of them.
 pub const PROPERTIES: [&str; 5] = [TOKEN_URL, CLIENT_ID, CLIENT_SECRET, SCOPE, IAM_REGION];
 
 /// Where tokens come from.
 pub enum SourceToken {
-    /// From an identity provider.
+    /// OAuth tokens from an identity provider.
     Oauth(Box<ClientCredentials>),
-    /// They are signed with the credentials that this process has for AWS.
+    /// IAM tokens for Amazon MSK, signed with this process's AWS credentials.
     Iam {
         /// The AWS region of the source.
         region: String,
@@ -54,7 +55,8 @@ impl SourceToken {
         Ok(Some(Self::Oauth(Box::new(client))))
     }
 
-    /// Returns the login. `http` reaches the provider, and `credentials` are those of `user` for AWS. `proxy` is the way to STS.
+    /// Converts this token source to a SASL configuration. `http` reaches the identity provider, `credentials` are the
+    /// AWS credentials of `user`, and `proxy` is used to reach AWS STS.
     pub fn into_login(
         self,
         http: HttpClient,

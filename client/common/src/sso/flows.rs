@@ -24,7 +24,7 @@ const GOOGLE: &str = "https://accounts.google.com";
 
 type TokenAnswer = StandardTokenResponse<IdTokenField, BasicTokenType>;
 type TokenError = RequestTokenError<RequestError, BasicErrorResponse>;
-/// It knows the endpoints for authorization and for tokens.
+/// An `oauth2` client with its authorization and token endpoints set.
 type OauthClient = oauth2::Client<
     BasicErrorResponse,
     TokenAnswer,
@@ -47,21 +47,21 @@ pub struct ProviderClient<'a> {
 /// The random values of one code flow.
 #[derive(Serialize, Deserialize)]
 pub struct CodeSecrets {
-    /// Comes back with the browser.
+    /// The OAuth `state` parameter, which the browser's redirect must return.
     pub state: String,
-    /// Comes back in the ID token.
+    /// The OpenID Connect nonce, which the ID token must contain.
     pub nonce: String,
-    /// Makes the code useless to others (PKCE, RFC 7636).
+    /// The PKCE verifier (RFC 7636), which makes an intercepted authorization code useless.
     verifier: PkceCodeVerifier,
 }
 
-/// What a flow ends with. It is not `Debug`, because all of it is secret.
+/// The tokens that an OAuth flow yields. It is not `Debug`, because all of them are secret.
 pub struct IssuedTokens {
-    /// For the client.
+    /// The OpenID Connect ID token, whose audience is the client.
     pub id_token: Option<String>,
-    /// For a service.
+    /// The access token, whose audience is a service.
     pub access_token: String,
-    /// Gets new tokens.
+    /// The refresh token for obtaining new tokens, if the provider issued one.
     pub refresh_token: Option<String>,
 }
 
@@ -69,7 +69,7 @@ pub struct IssuedTokens {
 pub enum CodeError {
     /// The provider rejects a scope. It may accept a login that does not ask for a refresh token.
     Scope(String),
-    /// Anything else.
+    /// Any other failure.
     Other(String),
 }
 
@@ -88,7 +88,7 @@ pub enum RefreshError {
 pub enum DeviceFailure {
     /// The provider lacks this flow, or does not let this client use it.
     Unavailable(String),
-    /// Anything else.
+    /// Any other failure.
     Other(String),
 }
 
@@ -110,7 +110,7 @@ struct IdTokenField {
 impl ExtraTokenFields for IdTokenField {}
 
 impl CodeSecrets {
-    /// Draws new ones.
+    /// Generates a random state, nonce and PKCE verifier.
     pub fn random() -> Self {
         Self { state: random_text(), nonce: random_text(), verifier: PkceCodeVerifier::new(random_text()) }
     }
@@ -173,7 +173,7 @@ impl ProviderClient<'_> {
         has_offline(&self.provider.metadata.scopes_supported) && !has_offline(scopes)
     }
 
-    /// Ends the code flow.
+    /// Completes the authorization code flow by exchanging the code for tokens.
     pub async fn exchange_code(
         &self,
         code: &str,
@@ -328,7 +328,8 @@ fn issued(answer: TokenAnswer) -> IssuedTokens {
     }
 }
 
-/// Whether the provider objects to the request, and not to the token or the client.
+/// Whether the provider rejected a token request as `invalid_request` or `invalid_scope`, rather than rejecting the
+/// token or the client. A retry with explicit scopes may then succeed.
 fn may_need_scopes(error: &TokenError) -> bool {
     let RequestTokenError::ServerResponse(answer) = error else { return false };
     matches!(answer.error(), BasicErrorResponseType::InvalidRequest | BasicErrorResponseType::InvalidScope)

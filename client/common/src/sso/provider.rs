@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 
 use super::secure_url;
 
-/// Limits of one answer. The time is below that of a whole login at a node.
+/// The timeout for one request to the identity provider. It is shorter than a node's timeout for a whole login.
 const ANSWER_TIME: Duration = Duration::from_secs(8);
 const ANSWER_BYTES: usize = 2 << 20;
 
@@ -97,7 +97,8 @@ impl<'a> AsyncHttpClient<'a> for ProviderHttp {
     }
 }
 
-/// Entra ID's endpoints of version 1 send seconds as text.
+/// Rewrites `expires_in` and `interval` in a JSON response from strings to numbers. Entra ID's version 1 endpoints send
+/// them as strings.
 fn with_numbers(body: &[u8]) -> Vec<u8> {
     let Ok(mut document) = serde_json::from_slice::<Value>(body) else { return body.to_vec() };
     for name in ["expires_in", "interval"] {

@@ -16,13 +16,13 @@ pub(super) struct Undecoded {
     pub(super) requested: PartitionFetch,
     pub(super) set: Bytes,
     pub(super) aborted: AbortedTransactions,
-    /// The end of the partition.
+    /// The partition's high watermark, or its last stable offset if only committed records are read.
     pub(super) end: i64,
 }
 
-/// Takes batches until they fill `free_bytes`, and checks their records from the position on. Returns them with the
-/// offset after the last batch and that batch's epoch. A bad batch is an error only once all records before it were
-/// taken.
+/// Decodes batches of a fetch response until they fill `free_bytes`, and validates their records from the fetch
+/// position on. Returns the batches, the offset after the last one, and its leader epoch. A bad batch causes an error
+/// only after all records before it have been returned.
 pub(super) fn decode_records(
     Undecoded { requested, set, aborted, .. }: &mut Undecoded,
     mut free_bytes: usize,

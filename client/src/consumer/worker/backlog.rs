@@ -12,7 +12,8 @@ use tokio::time::Instant;
 
 use crate::record::ConsumerRecord;
 
-/// Limit for the records that wait for a worker. Beyond it, only a partition with less than an equal share gets more.
+/// Limit for the number of records that wait for a worker. Above it, only partitions that have less than an equal share
+/// of this limit may add more.
 const MAX_WAITING_RECORDS: usize = 10_000;
 /// Limit for the bytes of the records that wait for a worker; see [`MAX_WAITING_RECORDS`].
 const MAX_WAITING_BYTES: usize = 64 << 20;
@@ -52,10 +53,10 @@ pub(super) struct Backlog {
 struct PartitionJobs {
     /// The offsets of unfinished jobs, by job number.
     unfinished: BTreeMap<u64, i64>,
-    /// The jobs that may start, by number. The oldest go first, so that commits advance. In boxes, because the map
-    /// moves its entries often.
+    /// The jobs that may start, by job number. The oldest start first, so that commits advance. They are boxed because
+    /// the map moves its entries often.
     ready: BTreeMap<u64, Box<Job>>,
-    /// The keys with a job that is ready or running, and the jobs behind that one.
+    /// For each record key that has a ready or running job, the later jobs with that key, which have to wait for it.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
     /// When each running job has started, by number.
     running: BTreeMap<u64, Instant>,
@@ -83,14 +84,16 @@ impl Amount {
         self.bytes -= bytes;
     }
 
-    /// Whether `times` this number of records and bytes is below the limits for waiting records.
+    /// Returns whether these numbers of records and bytes, multiplied by `times`, are below the limits for waiting
+    /// records.
     fn fits(&self, times: usize) -> bool {
         self.records.saturating_mul(times) < MAX_WAITING_RECORDS && self.bytes.saturating_mul(times) < MAX_WAITING_BYTES
     }
 }
 
 impl Backlog {
-    /// Begins an assignment of a partition. An earlier one must be stopped, and have no running jobs.
+    /// Creates an empty job queue for a newly assigned partition. Any earlier assignment of the partition must be
+    /// stopped, and have no running jobs.
     pub(super) fn open(&mut self, slot: usize) {
         self.partitions.insert(slot, PartitionJobs { end: watch::Sender::new(NO_END), ..PartitionJobs::default() });
     }
@@ -160,7 +163,8 @@ impl Backlog {
         self.stop_at(slot, 0);
     }
 
-    /// Starts only the jobs that precede one that has started, because that one cannot be committed without them.
+    /// Stops a partition from starting new jobs, except those that precede a job that has already started. That job's
+    /// offset cannot be committed until they are finished.
     pub(super) fn drain(&mut self, slot: usize) {
         let end = self.jobs_of(slot).last_started;
         self.stop_at(slot, end);

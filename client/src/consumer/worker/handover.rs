@@ -32,8 +32,8 @@ pub(super) struct HandoverListener {
 }
 
 impl HandoverListener {
-    /// Tells the worker about a change of the assignment. The returned channel closes when it is done with these
-    /// partitions, or has ended.
+    /// Notifies the worker of a change of the assignment. The returned channel closes when the worker is done with
+    /// these partitions, or has ended.
     async fn hand_over(
         &self,
         direction: Direction,

@@ -77,7 +77,8 @@ impl Intake {
         }
     }
 
-    /// Frees half of a full buffer if some partition has nothing in it. A single fetch can fill it when decompressed.
+    /// Evicts records until the buffer is half empty, if it is full while some partition has no records in it. A single
+    /// fetch can fill the buffer once it is decompressed.
     pub(super) fn evict_if_full(&mut self) {
         let is_full = self.shared.buffered.load(Ordering::Acquire) >= self.buffer_bytes;
         if !is_full || self.evicted_at.elapsed() < EVICTION_INTERVAL || !self.has_starved_partition() {

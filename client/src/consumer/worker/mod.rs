@@ -31,7 +31,7 @@ use crate::supervision::Supervisor;
 
 /// How often a record is attempted. With their backoffs, the attempts take about eight seconds.
 const ATTEMPTS: u32 = 6;
-/// How often the worker tells the group that it is alive, and looks whether a commit is due.
+/// How often the worker signals to its group that it is still polling, and checks whether a commit is due.
 const TICK: Duration = Duration::from_millis(100);
 
 impl ConsumerBuilder {
@@ -126,7 +126,8 @@ struct Worker {
     drain_requests: mpsc::Receiver<DrainRequest>,
     /// Since when a revocation has waited for the running handler calls of each partition, by slot number.
     draining: BTreeMap<usize, Instant>,
-    /// The slots of the partitions that the worker may commit. Other members may have continued the others.
+    /// The partitions whose offsets the worker may commit, each with its slot number. Other members may already have
+    /// advanced the offsets of all other partitions.
     owned: BTreeMap<TopicPartition, usize>,
     /// The slot numbers of partitions that were reassigned while a handler call of their earlier assignment runs. They
     /// wait for it, to keep the order of keys.
@@ -142,8 +143,8 @@ struct Worker {
     commit: JoinSet<Result<()>>,
     is_stopping: bool,
     failure: Option<Error>,
-    /// The first error which says that the log has lost the worker's position. The worker continues, and returns it at
-    /// its end.
+    /// The first error that reported that the worker's position no longer exists in the log. The worker keeps running,
+    /// and returns this error when it ends.
     gap: Option<Error>,
 }
 

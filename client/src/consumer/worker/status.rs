@@ -38,7 +38,8 @@ impl Worker {
     }
 }
 
-/// Keeps the ends of the partitions up to date. Fetches do not, once a partition is so far behind that it gets none.
+/// Periodically looks up the end offsets of the owned partitions, to keep their lag up to date. Fetch responses are not
+/// enough, because a partition with a large backlog is not fetched.
 pub(super) async fn watch_ends(group: Arc<Group>) {
     let admin = group.client.admin().isolation(group.settings.isolation);
     loop {

@@ -22,8 +22,9 @@ pub(super) fn assign(members: &[Subscriber], counts: &Counts) -> Assignments {
     assigned
 }
 
-/// Returns the owned partitions of topics that their owners still subscribe to. If several members claim a partition,
-/// the newest generation wins; if they are equal, nobody does.
+/// Returns an assignment in which each member keeps the partitions that it owns, as long as it still subscribes to
+/// their topics. If several members claim a partition, the member with the newest generation keeps it; in a tie, none
+/// does.
 fn keep_owned(members: &[Subscriber], counts: &Counts) -> Assignments {
     let mut claims: BTreeMap<&TopicPartition, Vec<(i32, &str)>> = BTreeMap::new();
     for member in members {

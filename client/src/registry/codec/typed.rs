@@ -17,8 +17,9 @@ use crate::registry::objects::{context_of, in_context};
 const LATER_VERSIONS: usize = 32;
 
 impl Codec {
-    /// Returns a codec whose [`deserialize`](Self::deserialize) reads every Avro or Protobuf record as one of this version,
-    /// by default of the one that is the latest now. Name the version that your type was written for.
+    /// Returns a codec whose [`deserialize`](Self::deserialize) uses this version of a subject as the reader schema for
+    /// every Avro or Protobuf record. The default is the version that is the latest now. Name the version that your
+    /// type was written for.
     pub async fn with_reader_schema(&self, subject: &str, version: Option<i32>) -> Result<Self> {
         let subject = in_context(self.context.as_deref(), subject);
         let version = self.registry.version(&subject, version, SoftDeleted::Exclude).await?;
@@ -26,10 +27,12 @@ impl Codec {
         Ok(Self { reader: Some(Arc::new(schema)), ..self.clone() })
     }
 
-    /// Like [`Codec::decode`], into a type of yours. An `Option` is `None` for a null. An error names the record's place.
+    /// Like [`Codec::decode`], but deserializes into a type of yours. A null key or value becomes `None` in an
+    /// `Option`. An error names the record's topic, partition and offset.
     ///
-    /// If the type needs a field that the record's schema lacks, the first later version that fits gives the defaults. An
-    /// error that all records of the schema have is not [about the record](RegistryError::is_about_record).
+    /// If the type needs a field that the record's schema lacks, the default value comes from the first later schema
+    /// version that fits. An error that would affect all records of the schema is not [about the
+    /// record](RegistryError::is_about_record).
     pub async fn deserialize<T: DeserializeOwned>(&self, record: &ConsumerRecord, part: Part) -> Result<T> {
         self.read(record, part).await.map_err(|error| {
             let ConsumerRecord { topic, partition, offset, .. } = record;
@@ -72,7 +75,8 @@ impl Codec {
         ))
     }
 
-    /// An unknown id is the fault of its record, unless the registry knows none at all.
+    /// Classifies the error of a failed schema lookup. An unknown id remains an error of its record, unless the
+    /// registry has no schemas at all, which becomes a configuration error.
     async fn explain_missing_schema(&self, error: RegistryError) -> RegistryError {
         if error.kind() != RegistryErrorKind::NotFound {
             return of_all_records(error);
@@ -93,7 +97,7 @@ impl Codec {
         }
     }
 
-    /// Returns the ids of the versions after that of a record, the oldest first.
+    /// Returns the schema ids of the versions that follow `id` in the subject of a record's topic, the oldest first.
     async fn later_ids(&self, record: &ConsumerRecord, part: Part, id: i32) -> Result<Vec<i32>> {
         let suffix = if part == Part::Key { "key" } else { "value" };
         let subject = in_context(self.context.as_deref(), &format!("{}-{suffix}", record.topic));
@@ -125,7 +129,8 @@ impl Codec {
     }
 }
 
-/// Keeps an application from skipping a record because of an error of its schema.
+/// Turns an error about one record into an error about its schema, so that the application does not skip the record
+/// because of it.
 fn of_all_records(error: RegistryError) -> RegistryError {
     if error.is_about_record() { RegistryError::new(RegistryErrorKind::Type, error.to_string()) } else { error }
 }

@@ -13,8 +13,8 @@ use super::logical::Logical;
 use super::types::{Enum, Field, Kind, Record, Type, TypeId, branches};
 use crate::{Problem, Role, SchemaError, Steps, limits};
 
-/// Each pair of types costs one more step per this many stored pairs, so the step limit also bounds memory, to a
-/// million pairs.
+/// Visiting a pair of types costs one extra step for every this many pairs that are already stored. So the step limit
+/// of a comparison also bounds its memory, to about a million pairs.
 const PAIRS_PER_STEP: usize = 50_000;
 
 impl AvroSchema {
@@ -33,7 +33,8 @@ impl AvroSchema {
         self.other_meanings(old, true, steps)
     }
 
-    /// Reports changes of Avro logical types: either those between two logical types, or those from or to a plain type.
+    /// Reports changes of Avro logical types from `old` to this schema. With `both_have_one`, these are the changes
+    /// from one logical type to another, and otherwise those from or to a plain type.
     fn other_meanings(&self, old: &Self, both_have_one: bool, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         let mut comparison = AvroComparison::new(self, old, Role::Reader, steps);
         let Sides { reader, writer, .. } = comparison.sides;
@@ -125,8 +126,9 @@ impl<'a> AvroComparison<'a> {
         Ok(failed)
     }
 
-    /// Collects the differences that `reports` accepts. Visits each pair of types once, by its shortest path, and takes
-    /// the closest pair of each choice that `follows` accepts.
+    /// Walks the pairs of reader and writer types breadth-first, and returns the differences that `reports` accepts.
+    /// Each pair is visited once, by its shortest path. Where several pairs are alternatives, only the closest match is
+    /// visited, and only if `follows` accepts them.
     fn report(
         &mut self,
         follows: impl Fn(&[Pair]) -> bool,

@@ -2,7 +2,8 @@
 
 use crate::limits;
 
-/// A number whose scale is above this, or negative, gets an exponent instead of many zeros.
+/// The largest scale at which a decimal is printed without an exponent. A larger or a negative scale gets an exponent
+/// instead of many zeros.
 const PLAIN_SCALE: usize = 100;
 
 /// The number `digits` × 10^-`scale`. `digits` has no leading zeros, so it is empty for zero.
@@ -49,7 +50,7 @@ impl Decimal {
         i64::try_from(if self.is_negative { -magnitude } else { magnitude }).ok()
     }
 
-    /// Returns the digits in as few bytes as hold them, or in `size` bytes if that is more.
+    /// Returns the unscaled value in big-endian two's complement, in as few bytes as possible but at least `size`.
     pub(crate) fn to_bytes(&self, size: usize) -> Vec<u8> {
         // Little-endian, with room for the sign.
         let mut bytes = vec![0_u8; self.digits.len() / 2 + 2];
@@ -103,7 +104,8 @@ pub(crate) fn print(bytes: &[u8], scale: i32, out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// Appends the digits by long division, whose time grows with their square.
+/// Appends the decimal digits of a large two's complement integer, without its sign. It uses long division, which takes
+/// quadratic time, and returns `None` if there are too many digits.
 fn print_long(bytes: &[u8], is_negative: bool, out: &mut Vec<u8>) -> Option<()> {
     const DIVISOR: u64 = 10_u64.pow(16);
     if bytes.len() > limits::DECIMAL_DIGITS / 2 {
@@ -128,7 +130,7 @@ fn print_long(bytes: &[u8], is_negative: bool, out: &mut Vec<u8>) -> Option<()> 
     (digits.len() <= limits::DECIMAL_DIGITS).then(|| out.extend(digits.bytes()))
 }
 
-/// Drops the first bytes that only repeat the sign.
+/// Strips the leading bytes of a two's complement integer that only extend its sign.
 fn without_padding(mut bytes: &[u8]) -> &[u8] {
     while let [0, ..0x80, ..] | [0xff, 0x80..=0xff, ..] = bytes {
         bytes = &bytes[1..];

@@ -153,7 +153,8 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
         Ok(())
     }
 
-    /// Repeats an item that takes no input, such as a null. A few bytes can ask for any number of them.
+    /// Appends `count` more copies of the JSON of an array item that takes no input bytes, such as a null. The output
+    /// limit is checked first, because a few input bytes can request any number of such items.
     fn repeat(&mut self, item_start: usize, count: usize) -> Result<(), Mismatch> {
         let item_bytes = self.json_bytes() - item_start;
         let all_bytes = count.saturating_mul(item_bytes + 1);

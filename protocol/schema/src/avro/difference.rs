@@ -11,7 +11,7 @@ pub(super) struct Pair {
     pub writer: TypeId,
 }
 
-/// The types of both schemas, and which of them is the new one.
+/// The types of the reader's and the writer's schema in a comparison, and which of the two is the new schema.
 pub(super) struct Sides<'a> {
     pub reader: &'a [Arc<Type>],
     pub writer: &'a [Arc<Type>],
@@ -163,7 +163,7 @@ fn default_advice(field: &Field, sides: &Sides<'_>) -> String {
     format!("add a default, such as \"default\": {example}")
 }
 
-/// Whether a type, or one of its branches, has the name of another type.
+/// Returns whether the type `id`, or one of its union branches, has the same name as `other`.
 fn has_name_of(types: &[Arc<Type>], id: TypeId, other: &Type) -> bool {
     let Some(other) = &other.named else { return false };
     let mut names = branches(types, &id).iter().filter_map(|branch| types[*branch].named.as_ref());

@@ -23,7 +23,8 @@ impl Name {
         }
     }
 
-    /// Returns the shortest spelling within `namespace`.
+    /// Returns the shortest spelling of this name within `namespace`: the simple name if it is in that namespace and is
+    /// not a keyword, and otherwise the full name.
     pub(super) fn within(&self, namespace: &str) -> String {
         let is_keyword = Kind::primitive(&self.simple).is_some()
             || matches!(self.simple.as_str(), "record" | "enum" | "array" | "map" | "union" | "fixed");

@@ -140,7 +140,8 @@ impl<'a> Parser<'a> {
         })
     }
 
-    /// Reads the type of a field, of items or of values.
+    /// Parses a nested type: that of a record's field, an array's items or a map's values. Fails if it is nested too
+    /// deeply.
     fn inner_type(&mut self, json: &Json, namespace: &Namespace) -> Result<TypeId, SchemaError> {
         if self.depth == limits::NESTING {
             return Err(self.error(json, print::too_deep()));
@@ -343,7 +344,7 @@ impl<'a> Parser<'a> {
         self.types.len() - 1
     }
 
-    /// Adds a type that has only a name, until its definition replaces it.
+    /// Adds a placeholder type that has only a name. Its definition replaces it later.
     fn reserve(&mut self, name: &Name) -> TypeId {
         let named = Box::new(Named { name: name.clone(), aliases: Vec::new(), doc: None });
         self.add(Type { named: Some(named), ..Type::plain(Kind::Null) })
@@ -413,7 +414,7 @@ fn is_float(field_type: &Type) -> bool {
     matches!(field_type.kind, Kind::Float | Kind::Double)
 }
 
-/// Returns the finite number in a string.
+/// Converts a JSON string such as `"1.5"` to a JSON number. Returns `None` unless it contains a finite number.
 fn unquoted(json: &Json) -> Option<Json> {
     let text = json.as_str()?.trim();
     let number = text.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(text).parse::<f64>().ok()?;

@@ -6,7 +6,7 @@ use jiff::fmt::temporal::Pieces;
 
 const EPOCH: Date = Date::constant(1970, 1, 1);
 const DAY_SECONDS: i64 = 86_400;
-/// From 0000-01-01 to 9999-12-31, in days after the epoch.
+/// The dates that RFC 3339 can express, from 0000-01-01 to 9999-12-31, in days since the Unix epoch.
 const DAYS: std::ops::RangeInclusive<i64> = -719_528..=2_932_896;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -160,7 +160,7 @@ pub(super) fn mark_wrappers(types: &mut [Arc<Type>]) {
     }
 }
 
-/// Names a type in a message.
+/// Describes a type for an error message, such as `array of string`.
 pub(super) fn describe(types: &[Arc<Type>], id: TypeId) -> String {
     match &types[id].kind {
         Kind::Union(branches) => format!("[{}]", list(branches.iter().map(|branch| types[*branch].label()))),
@@ -171,7 +171,7 @@ pub(super) fn describe(types: &[Arc<Type>], id: TypeId) -> String {
     }
 }
 
-/// Joins the first few items for a message.
+/// Joins the first ten items with commas for an error message, and says how many more there are.
 pub(super) fn list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
     const SHOWN: usize = 10;
     let hidden = items.len().saturating_sub(SHOWN);

@@ -81,9 +81,11 @@ pub(super) struct Index<'a> {
     by_name: HashMap<&'a str, usize>,
     /// The resources, by their document and their `$id`.
     by_own_id: HashMap<(*const Json, String), usize>,
-    /// The resources by URI: all `$id`s, and the names of references without `./` and the like.
+    /// The schema resources by URI. The keys are all `$id`s, and the names of references with `./` and similar segments
+    /// removed.
     by_uri: Candidates,
-    /// The resources by the names of references, resolved against the `$id` of the schema itself.
+    /// The referenced documents, by the URI that results from resolving their name against the `$id` of the main
+    /// schema.
     beside_the_schema: Candidates,
     anchors: HashMap<(usize, &'a str), Location<'a>>,
     /// The schemas with each `$dynamicAnchor`. `$recursiveAnchor` has the empty name.
@@ -357,7 +359,7 @@ fn has_scheme(uri: &str) -> bool {
     uri.split('/').next().is_some_and(|first| first.contains(':'))
 }
 
-/// Splits after `https://host`.
+/// Splits a URI into its origin, such as `https://host`, and the rest. The origin is empty if the URI has none.
 fn split_origin(uri: &str) -> (&str, &str) {
     let Some(host) = uri.find("://").map(|start| start + 3) else { return ("", uri) };
     uri.split_at(uri[host..].find('/').map_or(uri.len(), |length| host + length))

@@ -29,7 +29,7 @@ pub(super) struct Graph {
     pub pattern_bytes: usize,
 }
 
-/// One schema or subschema. It accepts the values of its types that keep all its rules.
+/// A compiled schema or subschema. It accepts a value that has one of its types and satisfies all of its rules.
 #[derive(Debug, PartialEq)]
 pub(super) struct Node {
     pub types: Types,
@@ -49,7 +49,7 @@ pub(super) struct Rule {
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Kind {
-    /// `enum` or `const`, by canonical text.
+    /// The values that `enum` or `const` allows, keyed by their canonical JSON text.
     Values(BTreeMap<String, Value>),
     Limit(Limit),
     MultipleOf(Number),
@@ -83,7 +83,8 @@ pub(super) enum Kind {
     If,
     UnevaluatedProperties,
     UnevaluatedItems,
-    /// A keyword with its value, whose meaning is not known. No record passes it.
+    /// A keyword that cannot be evaluated, as text with its value. Validation never accepts a record that reaches this
+    /// rule.
     Unknown(String),
 }
 
@@ -95,7 +96,8 @@ pub(super) struct Limit {
     pub number: Number,
 }
 
-/// A node with its graph. Equal if it is the same node.
+/// A reference to a node, together with the graph that it belongs to. Two subschemas are equal if they refer to the
+/// same node.
 #[derive(Clone, Copy)]
 pub(super) struct Subschema<'a> {
     nodes: &'a [Arc<Node>],
@@ -107,8 +109,8 @@ impl Graph {
         Subschema { nodes: &self.nodes, node: &self.nodes[ABSENT] }.at(self.root)
     }
 
-    /// Replaces nodes by equal ones that other parsed schemas have, to save memory. The id is part of the key, so that
-    /// two nodes of one graph never become the same.
+    /// Interns this graph's nodes, so that they share memory with equal nodes of other parsed schemas. The node id is
+    /// part of the key, so that two nodes of one graph are never merged.
     pub(super) fn share_nodes(&mut self, first_reference: &str) {
         for (id, node) in self.nodes.iter_mut().enumerate() {
             NODES.share((first_reference, id), node);
@@ -162,12 +164,12 @@ impl Rule {
         1 + self.schemas.len() + self.bytes / 16
     }
 
-    /// The schema of the properties or items that have none of their own.
+    /// Returns the rule's subschema for all remaining properties or items, which no more specific subschema covers.
     pub(super) fn rest(&self) -> Id {
         self.schemas[self.schemas.len() - 1]
     }
 
-    /// The schema that `properties` has for this name.
+    /// Returns the subschema that the keyword `properties` has for this property name.
     pub(super) fn property(&self, name: &str) -> Option<Id> {
         let Kind::Properties { names, .. } = &self.kind else { return None };
         names.binary_search_by(|known| known.as_str().cmp(name)).ok().map(|index| self.schemas[index])

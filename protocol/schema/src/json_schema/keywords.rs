@@ -124,7 +124,8 @@ struct Builder<'a> {
     checks: Checks,
     nodes: Vec<Node>,
     ids: HashMap<*const Json, Id>,
-    /// The schemas that have an id. They are read in this order, so a chain of references takes no stack.
+    /// The subschemas that have been given a node id, with their locations. They are compiled in this order from a work
+    /// list, so a long chain of references needs no recursion.
     locations: Vec<(Id, Location<'a>)>,
     patterns: Patterns,
     /// The remaining byte budget for the names and values of rules. Only pointers into nested values can use it up.
@@ -158,7 +159,8 @@ impl<'a> Builder<'a> {
         })
     }
 
-    /// Reads what the schema reaches, and returns its id. `with_unused` adds its definitions that nothing points to.
+    /// Compiles all subschemas that are reachable from the main schema, and returns the id of its root node. With
+    /// `with_unused`, also compiles its definitions that nothing refers to.
     fn read_all(&mut self, with_unused: bool) -> Result<Id, SchemaError> {
         let top = self.index.locations[0];
         let Ok(root) = self.schema(top, top.json) else {

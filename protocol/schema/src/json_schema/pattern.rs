@@ -98,7 +98,7 @@ impl Patterns {
 /// Byte positions in the text, in ascending order.
 type Positions = Vec<usize>;
 
-/// Follows all ways through a pattern at once, so it never backtracks.
+/// A regular expression matcher that tracks all possible match positions at once, so that it never backtracks.
 struct Matcher<'a> {
     text: &'a str,
     steps_left: &'a mut usize,
@@ -206,7 +206,7 @@ impl Matcher<'_> {
     }
 }
 
-/// Whether a group has the flag `i`.
+/// Returns whether any group of a regular expression sets the case-insensitive flag `i`.
 fn ignores_case(text: &str) -> bool {
     text.split("(?").skip(1).any(|group| {
         let mut flags = group.chars().take_while(char::is_ascii_alphabetic);

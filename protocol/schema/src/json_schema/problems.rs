@@ -9,7 +9,8 @@ use crate::{Problem, Role};
 
 const LENIENT: &str = "set compatibilityPolicy to LENIENT";
 
-/// Words the incompatibilities between two JSON Schemas. Their paths are relative to the schemas being compared.
+/// Builds the messages for incompatibilities between two JSON Schemas, given the role of the new schema. The paths in
+/// them are relative to the schemas being compared.
 #[derive(Clone, Copy)]
 pub(super) struct Words(pub Role);
 

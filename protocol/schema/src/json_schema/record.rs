@@ -4,7 +4,8 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 
 use crate::{RecordError, limits};
 
-/// The payload without a byte-order mark, if it is JSON within the limits.
+/// Checks that a payload is valid JSON within the size and nesting limits, and returns it as text without a byte-order
+/// mark.
 pub(super) fn text(payload: &[u8]) -> Result<&str, RecordError> {
     if payload.len() > limits::JSON_BYTES {
         let bytes = payload.len();

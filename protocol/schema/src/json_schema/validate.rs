@@ -207,7 +207,7 @@ impl<'a> Validator<'a> {
         Ok(true)
     }
 
-    /// The schemas that a rule of the kind `Properties` has for a property.
+    /// Returns the subschemas that a rule of the kind `Properties` applies to the property with this name.
     pub(super) fn schemas_of_property(&mut self, rule: &'a Rule, name: &str) -> Result<Vec<Id>, Stop<'a>> {
         self.take(1 + name.len() / 64)?;
         let mut schemas = Vec::from_iter(rule.property(name));

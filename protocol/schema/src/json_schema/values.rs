@@ -6,7 +6,8 @@ use std::ops::{BitAnd, BitOr, Sub};
 
 use serde_json::{Number, Value};
 
-/// A set of types. A number is an integer or a fraction.
+/// A set of JSON Schema types, as bit flags. The type `number` is represented as two flags, for integers and for
+/// fractions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Types(u8);
 
@@ -94,7 +95,8 @@ impl fmt::Display for Types {
     }
 }
 
-/// JSON that is the same for equal values, such as `1` and `1.0`, or objects with their keys in another order.
+/// Returns a canonical JSON text of a value. Equal values get the same text, such as `1` and `1.0`, or objects whose
+/// keys are in a different order.
 pub(super) fn canonical(value: &Value) -> String {
     let mut text = String::new();
     write_canonical(value, &mut text).expect("a string takes any text");
@@ -144,7 +146,8 @@ pub(super) fn order(first: &Number, other: &Number) -> Ordering {
     rounded.then_with(|| whole_part(first).cmp(&whole_part(other)))
 }
 
-/// Computes in decimal, where 19.99 is a multiple of 0.01. `divisor` is above 0.
+/// Returns whether `number` is a multiple of `divisor`, which must be positive. It uses decimal arithmetic, so that
+/// 19.99 is a multiple of 0.01.
 pub(super) fn is_multiple(number: &Number, divisor: &Number) -> bool {
     let (digits, exponent) = decimal(number);
     let (divisor, divisor_exponent) = decimal(divisor);
@@ -153,7 +156,8 @@ pub(super) fn is_multiple(number: &Number, divisor: &Number) -> bool {
     digits == 0 || (exponent >= divisor_exponent && remainder == 0)
 }
 
-/// The digits without sign and without zeros at their end, and their power of ten.
+/// Splits the absolute value of a number into its significant decimal digits, without trailing zeros, and a power of
+/// ten.
 fn decimal(number: &Number) -> (u128, i32) {
     let text = match number.as_i128() {
         Some(integer) => format!("{:e}", integer.unsigned_abs()),
@@ -165,7 +169,7 @@ fn decimal(number: &Number) -> (u128, i32) {
     (digits.parse().expect("at most 20 digits"), exponent)
 }
 
-/// The start of a user's text, for a message.
+/// Truncates user-supplied text to 80 characters for an error message.
 pub(super) fn short(text: &str) -> String {
     match text.char_indices().nth(80) {
         Some((end, _)) => format!("{}…", &text[..end]),

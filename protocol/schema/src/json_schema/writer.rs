@@ -10,8 +10,8 @@ use super::validate::{Stop, Validator};
 use super::values::{Types, order};
 use crate::{SchemaError, Steps, limits};
 
-/// The values that a writer may write at one path: those of these types that all these schemas accept. Knowing less is
-/// safe, because it only adds values.
+/// The set of values that the writer's schema allows at one path: those that have one of `types` and satisfy all of
+/// `schemas`. Omitting a constraint is safe for a compatibility check, because it only enlarges the set.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Writer<'a> {
     pub types: Types,
@@ -65,7 +65,7 @@ impl<'a> Writer<'a> {
         1 + self.choices.len() + self.schemas.iter().map(|schema| 1 + schema.node.rules.len()).sum::<usize>()
     }
 
-    /// The schema of each rule of this kind.
+    /// Returns the first subschema of each of the writer's rules of this kind.
     pub(super) fn schemas_of(&self, kind: &Kind) -> Vec<Subschema<'a>> {
         self.rules().filter(|(_, rule)| rule.kind == *kind).map(|(schema, rule)| schema.at(rule.schemas[0])).collect()
     }

@@ -29,8 +29,8 @@ pub(super) fn is_well_known(path: &str) -> bool {
     path.starts_with("google/protobuf/")
 }
 
-/// Whether a message of `file` is one of Protobuf's own types, or a true copy. A client registers such a copy as its schema if
-/// its records are of that type.
+/// Returns whether a message of `file` is one of Protobuf's well-known types, or an exact copy of one. A client
+/// registers such a copy as its schema if its records have that type.
 pub(super) fn has_message(file: &File, message: &descriptor::Message) -> bool {
     if file.package != "google.protobuf" {
         return false;

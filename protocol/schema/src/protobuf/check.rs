@@ -81,7 +81,7 @@ fn can_be_key(kind: Type) -> bool {
     !matches!(kind, Type::Double | Type::Float | Type::Bytes | Type::Enum | Type::Message | Type::Group)
 }
 
-/// The name of the message that `map<…> field` stands for.
+/// Returns the name of the entry message that a map field implicitly defines, such as `LabelsEntry` for `labels`.
 pub(super) fn entry_name(field: &str) -> String {
     camel_case(&format!("_{field}")) + "Entry"
 }
@@ -126,7 +126,7 @@ pub(super) fn rules(name: &str, element: &Element<'_>, proto3: bool) -> Result<(
     }
 }
 
-/// Whether the values of a repeated field are written in one piece.
+/// Returns whether a repeated field uses Protobuf's packed encoding.
 pub(super) fn is_packed(field: &Field, proto3: bool) -> bool {
     field.is_packable() && descriptor::option(&field.options, PACKED).map_or(proto3, |packed| packed != 0)
 }
@@ -150,7 +150,8 @@ fn json_names(name: &str, message: &Message) -> Result<(), String> {
     Ok(())
 }
 
-/// The first and the last number of a range.
+/// Returns the first and the last number of a range. `past_end` is 1 if the range's end is exclusive, and 0 if it is
+/// inclusive.
 fn bounds(range: &Range, past_end: i64) -> (i64, i64) {
     (range.start.into(), i64::from(range.end) - past_end)
 }

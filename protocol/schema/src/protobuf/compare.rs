@@ -196,7 +196,8 @@ impl ProtobufComparison<'_> {
     }
 }
 
-/// The name without the package, and the index, of each message that the schema itself defines.
+/// Returns the name, without the package, and the index of each message that the schema itself defines. Map entries are
+/// left out.
 fn own_messages(types: &Types) -> impl Iterator<Item = (&str, usize)> {
     let own = types.messages.iter().zip(0..).skip(types.first_own);
     own.filter(|(message, _)| message.shape != Shape::MapEntry)
@@ -207,7 +208,8 @@ fn field_of(message: &MessageType, number: u32) -> Option<&FieldType> {
     message.field_index(number).map(|index| &message.fields[index])
 }
 
-/// Returns the reader's name for each oneof of the writer that it has. A renamed one is known by a field that it has kept.
+/// Maps the name of each oneof of the writer to the corresponding oneof of the reader. A renamed oneof is recognized by
+/// a field number that is in both.
 fn counterparts<'a>(reader: &'a MessageType, writer: &'a MessageType) -> HashMap<&'a str, &'a str> {
     let names = reader.fields.iter().filter_map(|field| oneof_of(reader, field));
     let mut counterparts: HashMap<&str, &str> = names.map(|name| (name, name)).collect();

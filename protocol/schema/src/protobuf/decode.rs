@@ -40,7 +40,8 @@ pub(super) fn decode(types: &Types, payload: &[u8], purpose: Purpose, out: &mut 
     Ok(knows_all.get())
 }
 
-/// One occurrence of a Protobuf field in a record. A field without presence also has a first one without a value.
+/// One occurrence of a field in a Protobuf record. A field without explicit presence also gets an initial entry without
+/// a value, which stands for its default.
 #[derive(Clone, Copy)]
 struct Entry<'a> {
     field: usize,
@@ -58,7 +59,7 @@ struct ProtobufDecoder<'a> {
 }
 
 impl ProtobufDecoder<'_> {
-    /// Writes a message as JSON. One that occurs several times in the record is the merger of these `parts`.
+    /// Writes a message as JSON. `parts` are its occurrences in the record, which are merged if there are several.
     fn message(&mut self, message: &MessageType, parts: &[Entry<'_>]) -> Result<(), Fault> {
         // In JSON, a `Value` is no level of its own.
         let levels = usize::from(message.shape != Shape::Value);
@@ -266,7 +267,8 @@ impl ProtobufDecoder<'_> {
     }
 }
 
-/// Returns the known fields by index, and each in the order of the record. Of a oneof, only the field that was set last stays.
+/// Reads the occurrences of a message's known fields, sorted by field index and then in the order of the record. For a
+/// oneof, only the field that was set last is kept.
 fn read_entries<'a>(
     message: &MessageType,
     parts: &[Entry<'a>],

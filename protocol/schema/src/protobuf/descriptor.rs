@@ -197,7 +197,8 @@ impl File {
 }
 
 impl Message {
-    /// Java's serializer writes the entry of a map as a message with this option.
+    /// Returns whether this message has the option `map_entry = true`. Java's serializer writes the entry type of a map
+    /// as an explicit message with this option.
     pub(super) fn is_map_entry(&self) -> bool {
         let Ok(options) = <MessageOptions as prost::Message>::decode(self.options.as_slice()) else { return false };
         options.map_entry()
@@ -209,7 +210,8 @@ impl Message {
 }
 
 impl Field {
-    /// The oneof that the author wrote. A field with `optional` in proto3 has one of its own.
+    /// Returns the index of the oneof that the field is declared in. The synthetic oneof of a proto3 `optional` field
+    /// does not count.
     pub(super) fn oneof(&self) -> Option<usize> {
         if self.proto3_optional {
             return None;
@@ -263,7 +265,7 @@ pub(super) fn join(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { [scope, ".", name].concat() }
 }
 
-/// The name of a field in JSON, unless it has the option `json_name`.
+/// Converts a field's name to camel case, which is its JSON name unless it has the option `json_name`.
 pub(super) fn camel_case(name: &str) -> String {
     let mut camel = String::with_capacity(name.len());
     let mut after_underscore = false;

@@ -329,7 +329,8 @@ fn kind_of_value(json: &Value) -> usize {
     }
 }
 
-/// A boolean or a number as it is on the wire. A number may be in quotes.
+/// Converts a JSON boolean or number to the bits of its wire value for a scalar type. A number may be in quotes.
+/// Returns `None` if the value does not fit the type.
 fn bits(kind: Type, json: &Value) -> Option<u64> {
     let text = match json {
         Value::Bool(value) if kind == Type::Bool => return Some((*value).into()),

@@ -152,7 +152,8 @@ impl<'a> Linker<'a> {
         Ok(())
     }
 
-    /// Removes the custom options that no extension is named after. Other registries store a schema that lacks their import.
+    /// Removes the custom options whose names match no known extension. Other registries accept a schema that lacks the
+    /// import for such options.
     fn drop_unknown_options(&self, file: &mut File) -> Result<(), Mistake> {
         let mut known: HashSet<String> = self.pool.all_extensions().map(|field| field.name().to_owned()).collect();
         file.walk(|_, element| {
@@ -178,8 +179,8 @@ impl<'a> Linker<'a> {
         })
     }
 
-    /// Puts a dot before the full name of a custom option, as Confluent's Java client leaves it out. Without it, `(confluent.field_meta)`
-    /// is not found from the package `acme.confluent.orders`.
+    /// Adds a leading dot to the full name of a custom option, because Confluent's Java client omits it. Without the
+    /// dot, `(confluent.field_meta)` would not resolve from the package `acme.confluent.orders`.
     fn qualify_options(&self, file: &mut File) -> Result<(), Mistake> {
         let mut extensions: HashSet<String> =
             self.pool.all_extensions().map(|field| field.full_name().to_owned()).collect();
@@ -207,7 +208,8 @@ impl<'a> Linker<'a> {
         })
     }
 
-    /// For each file, whether one of these imports of `file` makes it visible.
+    /// Returns a flag for each linked file that says whether one of these imports of `file` makes it visible, directly
+    /// or through `import public`.
     fn visible(&self, file: &File, imports: impl IntoIterator<Item = usize>) -> Vec<bool> {
         let mut visible = vec![false; self.files.len()];
         for import in imports {
@@ -363,7 +365,8 @@ fn uses_meta(file: &mut File) -> bool {
     walked.is_ok() && used
 }
 
-/// Whether a name is among the full `names`, and cannot resolve to another of them from within any scope.
+/// Returns whether `name` is one of the full `names`, and no other of them would shadow it when it is resolved from
+/// `scope` or an enclosing scope.
 fn is_only_at_root(name: &str, scope: &str, names: &HashSet<String>) -> bool {
     let mut scopes = scope.match_indices('.').map(|(end, _)| &scope[..end]).chain([scope]);
     names.contains(name) && scopes.all(|scope| !names.contains(&format!("{scope}.{name}")))

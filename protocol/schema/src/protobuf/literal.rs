@@ -30,12 +30,13 @@ pub(super) fn escape(bytes: &[u8]) -> String {
     text
 }
 
-/// The shortest text that reads as the same number, or `inf`, `-inf` or `nan`.
+/// Formats a floating-point number as the shortest text that parses to the same number, or as `inf`, `-inf` or `nan`.
 pub(super) fn float(value: impl Debug) -> String {
     format!("{value:?}").to_ascii_lowercase()
 }
 
-/// Respells the `default_value` of a scalar field. Returns `None` if it is no value of that type.
+/// Returns the canonical spelling of a scalar field's `default_value`, or `None` if it is not a valid value of that
+/// type.
 pub(super) fn default_value(kind: Type, text: &str) -> Option<String> {
     Some(match kind {
         Type::Double => float(text.parse::<f64>().ok()?),

@@ -21,7 +21,8 @@ pub(super) struct Setting<'a> {
     number: u32,
 }
 
-/// Makes the options the same whichever compiler has written them: sorts maps, and removes the options that `protoc` does.
+/// Normalizes the options in a file, so that they do not depend on the compiler that wrote them. It sorts maps, and
+/// removes the options that `protoc` leaves out of descriptors.
 pub(super) fn unify(file: &mut File, linker: &Linker<'_>) -> Result<(), Mistake> {
     file.walk(|name, mut element| {
         let (bytes, message_name) = element.options();
@@ -156,7 +157,8 @@ fn unify_value(value: &mut Value, kind: &Kind, linker: &Linker<'_>) -> Result<()
     Ok(())
 }
 
-/// Keeps the last entry of each key, and gives each a key and a value, as `protoc` does.
+/// Sorts the entries of a map by key, as `protoc` does: it keeps the last entry of each key, and fills in a missing key
+/// or value with its default.
 fn sort_map(entries: &mut Vec<Value>) {
     let mut by_key = BTreeMap::new();
     for mut entry in entries.drain(..) {

@@ -27,7 +27,7 @@ pub(super) fn print(file: &File, linker: &Linker<'_>, entries: Entries) -> Resul
     Ok(printer.out)
 }
 
-/// Sorts imports, fields and what is reserved.
+/// Sorts a file's imports, fields, and reserved ranges and names, for the normalized form.
 pub(super) fn normalize(file: &mut File) {
     let mut order: Vec<usize> = (0..file.imports.len()).collect();
     order.sort_by_key(|&index| &file.imports[index]);
@@ -128,7 +128,8 @@ impl ProtobufPrinter<'_> {
         self.close()
     }
 
-    /// Prints the entry of a map as a message, with nothing that `map<…>` could not say.
+    /// Prints the entry type of a map as an explicit `message` block, with only the information that `map<…>` would
+    /// have.
     fn entry(&mut self, scope: &str, entry: &Message) -> Result<(), String> {
         let label = if self.file.is_proto3() { "" } else { "optional " };
         let [key, value] = self.entry_types(scope, entry);
@@ -144,7 +145,8 @@ impl ProtobufPrinter<'_> {
         [0, 1].map(|index| self.field_type(&join(scope, &entry.name), &entry.fields[index]))
     }
 
-    /// Prints the fields of `message` as early as the order of the messages allows, and the extensions as late.
+    /// Prints the fields, nested messages and extensions of a scope. Nested messages keep their order; within that
+    /// constraint, fields come as early as possible, and extensions as late as possible.
     fn members(&mut self, scope: &mut Scope<'_>, message: &Message, extensions: &[Field]) -> Result<(), String> {
         let defined =
             |fields: &[Field]| -> HashSet<usize> { fields.iter().flat_map(|field| scope.defined_by(field)).collect() };
@@ -324,7 +326,8 @@ impl ProtobufPrinter<'_> {
         if field.type_name.is_empty() { keyword(field.kind()) } else { self.type_name(scope, &field.type_name) }
     }
 
-    /// Leaves out the scopes that a type of this package shares with `scope`, unless the rest would mean something else.
+    /// Returns the name by which a type is referenced from `scope`. For a type of the same package, the scopes that it
+    /// shares with `scope` are omitted, unless the shorter name would resolve to something else.
     fn type_name(&self, scope: &str, name: &str) -> String {
         let name = name.trim_start_matches('.');
         let package = match self.linker.symbols.get(name) {
@@ -345,7 +348,8 @@ impl ProtobufPrinter<'_> {
         if self.is_found(name, scope, "") { name.to_owned() } else { format!(".{name}") }
     }
 
-    /// Whether a compiler that looks for `name` from `scope` outwards gets as far as the scope `outer`.
+    /// Returns whether a compiler that resolves `name` from `scope` outwards reaches the scope `outer`. It does not if
+    /// an inner scope shadows the name, or if the name starts with a keyword.
     fn is_found(&self, name: &str, scope: &str, outer: &str) -> bool {
         let first = name.split('.').next().unwrap_or(name);
         let mut inner = outwards(scope).take_while(|inner| inner.len() > outer.len());

@@ -54,7 +54,8 @@ impl<'a> Scope<'a> {
         Ok(Scope { name, messages, printed: 0, indexes, first_map, entries })
     }
 
-    /// The index of the message that a group or a `map<…>` defines.
+    /// Returns the index of the nested message that a `group` or `map<…>` field implicitly defines, or `None` for other
+    /// fields.
     pub(super) fn defined_by(&self, field: &Field) -> Option<usize> {
         let index = *self.indexes.get(field.full_type_name())?;
         (field.kind() == Type::Group || self.is_map(index)).then_some(index)

@@ -3,10 +3,12 @@
 
 use crate::{SchemaError, limits};
 
-/// Put before each reserved name, since `protox` rejects one that starts with `_`.
+/// The prefix that is added to each reserved name before parsing, because `protox` rejects a reserved name that starts
+/// with `_`.
 pub(super) const RESERVED_PREFIX: &str = "r";
 
-/// What a token can start with, besides a letter or a digit. The last is the vertical tab, which is a space.
+/// The characters other than letters and digits that a `.proto` token can start with. The last one is the vertical tab,
+/// which counts as white space.
 const SIGNS: &str = "_\"'.,:;=+-/(){}[]<>\x0b";
 
 pub(super) struct Prepared<'a> {
@@ -102,7 +104,8 @@ impl<'a> Prepared<'a> {
         Ok(prepared)
     }
 
-    /// A mistake at the byte `position` of the prepared text.
+    /// Returns an error for the byte `position` of the preprocessed text, with the location mapped back to the original
+    /// text.
     pub(super) fn mistake(&self, position: usize, message: String) -> SchemaError {
         let inserted: usize =
             self.insertions.iter().map(|&(start, bytes)| position.saturating_sub(start).min(bytes)).sum();

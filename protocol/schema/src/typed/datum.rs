@@ -51,7 +51,8 @@ pub(crate) struct Member<'a> {
     pub value: Datum<'a>,
 }
 
-/// Counts the memory of a record's values. The input is no limit: a null takes none of it.
+/// Tracks the memory of a record's decoded values against a limit. The input size is no bound, because a null takes no
+/// input bytes.
 #[derive(Default)]
 pub(crate) struct Budget(usize);
 
@@ -138,7 +139,8 @@ impl<'a> Member<'a> {
 }
 
 impl Budget {
-    /// Counts one value, and bytes that it does not take from the input.
+    /// Counts one decoded value, plus `bytes` that it allocates instead of borrowing them from the input. Fails if the
+    /// record exceeds its memory limit.
     pub(crate) fn add(&mut self, bytes: usize) -> Result<(), String> {
         self.0 += size_of::<Datum<'_>>() + bytes;
         if self.0 > limits::TYPED_BYTES {

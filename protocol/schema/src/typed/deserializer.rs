@@ -16,7 +16,8 @@ pub(crate) fn from_datum<T: DeserializeOwned>(datum: &Datum<'_>) -> Result<T> {
     read(Fallback::Json).or_else(|error| read(Fallback::Native).map_err(|_| error))
 }
 
-/// The form for a type that asks for none, such as `serde_json::Value`, a flattened struct or an untagged enum.
+/// How values are represented for a Rust type that does not request a specific type, such as `serde_json::Value`, a
+/// flattened struct or an untagged enum.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fallback {
     Json,
@@ -41,7 +42,8 @@ impl<'de> DatumReader<'de> {
         seed.deserialize(self).map_err(|error| error.at(self.datum))
     }
 
-    /// Returns a member under the name that it has among the `fields` of a struct.
+    /// Returns the key and the value with which a record's field is passed to a Rust struct. The key is the field's
+    /// alias or oneof if the struct's `fields` have that instead of the field's name.
     fn field(self, member: &'de Member<'de>, fields: &[&str]) -> (EntryKey<'de>, Self) {
         let name = member.name.as_ref();
         let value = self.of(&member.value);
@@ -58,7 +60,8 @@ impl<'de> DatumReader<'de> {
         EntryReader::new(std::iter::once((EntryKey::Name(name), self)))
     }
 
-    /// Returns the schema's name for the variant that this value is, and the content of that.
+    /// Interprets this value as an enum variant: a field of a oneof, a union branch, or null. Returns the variant's
+    /// name in the schema, and a reader for its content.
     fn as_variant(self) -> Option<(&'de str, Self)> {
         match (self.variant, self.datum) {
             (Some(field), datum) => Some((field, self.of(datum))),
@@ -318,9 +321,9 @@ fn visit_integer<'de, V: Visitor<'de>>(number: i128, visitor: V) -> Result<V::Va
     }
 }
 
-/// Whether a serde visitor is that of a decimal type. Those of `rust_decimal` and `bigdecimal` ask for no form, and
-/// would accept a double that has lost digits. Only their description tells them from `serde_json::Value`, which has to
-/// get a number.
+/// Returns whether a serde visitor belongs to a decimal type, based on its description. The visitors of `rust_decimal`
+/// and `bigdecimal` request no specific type, and would accept a double that has lost digits. Only their description
+/// distinguishes them from `serde_json::Value`, which has to get a number.
 fn expects_decimal(visitor: &dyn Expected) -> bool {
     visitor.to_string().to_ascii_lowercase().contains("decimal")
 }

@@ -42,8 +42,8 @@ impl ReadError {
         self.kind.unwrap_or(ReadErrorKind::Type)
     }
 
-    /// Classifies the error by the value that the type was reading. In doubt the type is at fault, because applications
-    /// skip bad records.
+    /// Decides whether the record or the Rust type is at fault, based on the value that was being read. Unclear cases
+    /// are blamed on the type, because applications skip bad records.
     pub(super) fn at(self, datum: &Datum<'_>) -> Self {
         let kind = match (self.complaint, datum) {
             (_, Datum::Branch { value, .. }) => return self.at(value),

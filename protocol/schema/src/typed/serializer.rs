@@ -31,7 +31,8 @@ pub(crate) fn as_variant(json: &Json) -> Option<(&str, &Json)> {
     }
 }
 
-/// Returns the bytes of an array, as which serde passes a `Vec<u8>`.
+/// Converts an array of numbers to bytes, since serde passes a `Vec<u8>` as such an array. Returns `None` if an item is
+/// not a byte.
 pub(crate) fn as_bytes(items: &[Json]) -> Option<Vec<u8>> {
     items.iter().map(|item| item.as_number()?.parse().ok()).collect()
 }

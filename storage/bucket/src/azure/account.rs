@@ -58,7 +58,8 @@ impl Account {
         Ok(Self { name, endpoint, secret })
     }
 
-    /// Returns a builder with exactly one source of credentials. One without any would ask the metadata service of the host.
+    /// Returns a client builder with exactly one source of credentials. A builder without any would ask the host's
+    /// metadata service.
     pub(super) fn builder(&self) -> MicrosoftAzureBuilder {
         let builder = MicrosoftAzureBuilder::new().with_account(&self.name);
         match &self.secret {

@@ -8,7 +8,7 @@ use crate::failure::{Failure, FailureKind, element, quoted};
 use crate::objects::COPY_PENDING;
 use crate::transport::Dialect;
 
-/// Reads the answers of Blob Storage, and of Entra ID.
+/// Interprets the HTTP responses of Azure Blob Storage and of Entra ID.
 pub(super) struct AzureDialect;
 
 impl Dialect for AzureDialect {

@@ -15,19 +15,20 @@ use crate::transport::Transport;
 use crate::url::parse_endpoint;
 use crate::variables::{Variables, unless_blank};
 
-/// Where the objects are. Variables name the storage account, and have its credentials.
+/// The location of objects in Azure Blob Storage. The storage account and its credentials come from environment
+/// variables.
 #[derive(Clone, Debug)]
 pub struct AzureSettings {
     pub container: String,
     /// The prefix of all keys: empty, or ending with `/`.
     pub prefix: String,
-    /// The URL of the account, which gets to see the credentials.
+    /// The URL of the storage account, if it is not the default. The credentials are sent to this URL.
     pub endpoint: Option<String>,
     /// The proxy for requests to the container, and for the tokens of a workload identity.
     pub proxy: Proxy,
 }
 
-/// Checks the settings, and sends no request.
+/// Checks the settings and creates a client for the container, without sending a request.
 pub fn open(settings: AzureSettings, variable: Variables<'_>) -> Result<Objects, String> {
     let AzureSettings { container, prefix, endpoint, proxy } = settings;
     let account = Account::of_variables(&|name| variable(name).and_then(unless_blank))?;

@@ -117,7 +117,7 @@ impl ObjectFolder {
         Ok(objects)
     }
 
-    /// Returns the names of the folders directly below one.
+    /// Returns the names of the folders directly below `folder`.
     pub fn list_folders(&self, folder: &Path) -> io::Result<Vec<String>> {
         let folders = entries(folder)?.into_iter().filter(|(_, metadata)| metadata.is_dir());
         let keys = folders.filter_map(|(path, _)| self.key_of(&path));

@@ -10,7 +10,7 @@ use crate::failure::{Failure, FailureKind, element, quoted};
 use crate::transport::Dialect;
 use crate::url::NAME_IN_ENDPOINT;
 
-/// Reads the answers of S3, and of AWS's services for credentials.
+/// Interprets the HTTP responses of S3 and of AWS's credential services.
 pub(super) struct S3Dialect {
     /// The region for which requests are signed.
     pub(super) region: String,
@@ -166,7 +166,7 @@ fn needed_right(request: &Request<Bytes>) -> &'static str {
     }
 }
 
-/// Returns the server's own words, without the session token.
+/// Returns the server's message from the XML error response `error`, with the session token hidden.
 fn message(request: &Request<Bytes>, error: &str) -> String {
     let message = element(error, "Message").trim_end_matches('.');
     let message = message.replace("&#39;", "'").replace("&apos;", "'").replace("&quot;", "\"").replace("&#34;", "\"");

@@ -10,7 +10,7 @@ use crate::variables::Variables;
 /// Where the credentials come from.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Credentials {
-    /// AWS's variables for keys, web identity and containers.
+    /// Credentials from AWS's environment variables: for access keys, web identity or a container.
     Variables,
     /// Credentials from the host's instance metadata service.
     Instance,
@@ -32,7 +32,7 @@ impl fmt::Debug for Keys {
     }
 }
 
-/// Variables, with the option of `object_store` that each sets.
+/// The names of environment variables, each with the option of `object_store` that it sets.
 type Options = &'static [(&'static str, Key)];
 
 /// A way to get credentials: the variables that it needs, and those that it may have.
@@ -64,7 +64,8 @@ const SOURCES: [Source; 4] = [
     },
 ];
 
-/// Returns a builder with exactly one source. One without any would ask the metadata service of the host.
+/// Returns a client builder with exactly one source of credentials. A builder without any would ask the host's metadata
+/// service, which only `Credentials::Instance` wants.
 pub(super) fn builder(
     credentials: Credentials,
     variable: Variables<'_>,

@@ -34,7 +34,8 @@ pub struct S3Settings {
     pub prefix: String,
     /// The bucket's region. `None` takes it from AWS's environment variables.
     pub region: Option<String>,
-    /// The URL of the server, which gets to see the credentials. Without it, AWS's variables name it, or it is AWS.
+    /// The URL of the S3 server, to which the credentials are sent. `None` takes it from AWS's environment variables,
+    /// or else uses AWS itself.
     pub endpoint: Option<String>,
     pub credentials: Credentials,
     pub user: User,
@@ -61,7 +62,7 @@ pub struct S3 {
 }
 
 impl S3 {
-    /// Checks the settings, and sends no request.
+    /// Checks the settings and creates a client for the bucket, without sending a request.
     pub fn open(settings: S3Settings, variable: Variables<'_>) -> Result<Self, String> {
         let S3Settings { bucket, prefix, region, endpoint, credentials, user, proxy, encryption } = settings;
         let words = user.words();

@@ -119,14 +119,15 @@ impl SimDisk {
         self.0.lock().stopped_at.clone()
     }
 
-    /// Continues from an image of this disk, as after a restart of the host. The count of operations goes on.
+    /// Replaces the state of this disk with `image`, as after a restart of the host. The count of operations is kept.
     pub fn restart_from(&self, image: &Self) {
         let image = image.0.lock().crashed();
         let mut world = self.0.lock();
         *world = DiskState { operations: world.operations, ..image };
     }
 
-    /// How many power cuts there were. Stands for the id that a kernel draws at each boot.
+    /// Returns the number of simulated power cuts so far. It stands for the boot id that a real kernel generates at
+    /// each boot.
     pub fn boot_count(&self) -> u128 {
         self.0.lock().power_cuts
     }
@@ -246,7 +247,7 @@ impl SimDisk {
     }
 }
 
-/// A hash that is the same in every run.
+/// A hash of a simulated directory's names and bytes, which is the same in every run.
 #[derive(Default)]
 struct Fingerprint(u64);
 

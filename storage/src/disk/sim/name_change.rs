@@ -43,8 +43,8 @@ impl NameChange {
         }
     }
 
-    /// Adapts an earlier unsynced change after this one became durable: if its directory was renamed or removed, the
-    /// earlier change is moved or dropped too.
+    /// Returns the unsynced change `earlier` as it applies after this change has become durable. If this change renames
+    /// or removes its directory, it is moved along or dropped.
     pub(super) fn follow(&self, earlier: Self) -> Option<Self> {
         match self {
             Self::Create(..) => Some(earlier),
@@ -71,7 +71,7 @@ impl NameChange {
         std::iter::once(first).chain(other)
     }
 
-    /// The file or directory to which this change gives its first name.
+    /// Returns the file or directory that this change creates, if it creates one.
     pub(super) fn creates(&self) -> Option<&Inode> {
         match self {
             Self::Create(_, node) => Some(node),

@@ -17,7 +17,7 @@ const SECTOR: usize = 512;
 
 /// An unsynced change, or several writes to one sector.
 enum UnsyncedChange {
-    /// A name change.
+    /// An unsynced creation, removal or rename, by its position in the disk's list of name changes.
     Name(usize),
     /// A change of a file's length.
     Length { file: u64, change: usize },
@@ -139,7 +139,7 @@ impl DiskState {
         }
     }
 
-    /// The disk after a power cut that keeps as much of each change as `answers` says.
+    /// Returns the disk after a power cut. `answers` says for each of `changes` how many of its steps survive.
     fn after_keeping(&self, changes: &[UnsyncedChange], answers: &[usize]) -> Self {
         let mut names = self.durable_names.clone();
         let mut of_files: BTreeMap<u64, Vec<(&UnsyncedChange, usize)>> = BTreeMap::new();
@@ -206,7 +206,8 @@ impl Content {
         changes.extend(sectors.into_iter().map(|(sector, writes)| UnsyncedChange::Sector { file, sector, writes }));
     }
 
-    /// The file's bytes if only these changes are kept.
+    /// Returns the file's bytes after a power cut that keeps only the changes in `answers`, each up to the given number
+    /// of steps.
     fn after_keeping(&self, answers: &[(&UnsyncedChange, usize)]) -> Arc<Vec<u8>> {
         if answers.is_empty() {
             return Arc::clone(&self.durable);

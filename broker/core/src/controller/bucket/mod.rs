@@ -27,28 +27,31 @@ use crate::rejection::Rejection;
 
 /// Number of recent tokens that count as the cluster's own, because a write of the `owner` object may arrive late.
 const KNOWN_TOKENS: usize = 4;
-/// Most deleted topics whose folders wait to be emptied. The folders of further ones stay in the bucket.
+/// Maximum number of deleted topics whose bucket folders wait to be emptied. The folders of further deleted topics stay
+/// in the bucket.
 pub const MAX_DELETED_TOPICS: usize = 100_000;
 
 /// A request to change what the controller knows about the bucket.
 #[derive(Clone, PartialEq, Eq, Oneof)]
 pub enum BucketEdit {
-    /// Begin to use a bucket, with a first token. Rejected while topics are tiered in another one.
+    /// Begin to use a bucket, with a first owner token. This is rejected while topics are tiered in another bucket.
     #[prost(message, tag = "1")]
     Claim(Owner),
-    /// Add the rotation's next token, if the token that was found is still the newest.
+    /// Add the rotation's next owner token, if the token that was found in the bucket is still the newest.
     #[prost(message, tag = "2")]
     Rotate(Rotation),
-    /// Add this token, and overwrite the `owner` object with it, whatever that contains.
+    /// Add this owner token, and overwrite the bucket's `owner` object with it, whatever that object contains.
     #[prost(fixed64, tag = "3")]
     TakeOver(u64),
-    /// Start the delay of the deleted topic with this id again.
+    /// Restart the wait for `remote.delete.delay.ms` of the deleted topic with this id, so that its objects stay in the
+    /// bucket.
     #[prost(bytes, tag = "4")]
     Keep(Vec<u8>),
     /// Forget the deleted topic with this id, because its folder is empty.
     #[prost(bytes, tag = "5")]
     Emptied(Vec<u8>),
-    /// Add this token, because a copy of the disks has written to the folder.
+    /// Add this owner token, to fence out a cluster that was started from a copy of this cluster's disks and has
+    /// written to its folder.
     #[prost(fixed64, tag = "6")]
     ShutOut(u64),
     /// Raise the number of the backup series and that of the last saved state to at least these values.
@@ -62,10 +65,10 @@ pub enum BucketEdit {
     CountUptime(UptimeStep),
 }
 
-/// The token that `owner` holds, and the next one.
+/// A rotation of the ownership token in the bucket's `owner` object: the current token, and the token that replaces it.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Rotation {
-    /// The token that was found.
+    /// The token that was found in the bucket's `owner` object.
     #[prost(fixed64, tag = "1")]
     pub from: u64,
     /// The next token.

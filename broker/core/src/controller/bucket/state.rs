@@ -15,13 +15,13 @@ use crate::controller::uuids::uuid_of;
 pub struct BucketState {
     /// What the bucket's `owner` object should contain, once the cluster has a bucket.
     pub owner: Option<Owner>,
-    /// The clusters that this one was restored from. Rows may name objects in their folders.
+    /// The clusters that this cluster was restored from. Partition manifests may refer to objects in their folders.
     pub origins: Vec<Uuid>,
     /// The deleted topics whose folders have not been emptied, by id.
     pub deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     /// The backup series that the cluster writes to.
     pub history: History,
-    /// The clock by which objects wait for their deletion.
+    /// The cluster's uptime, which measures how long unneeded objects have waited for their deletion.
     pub uptime: Uptime,
     beginnings: RedBlackTreeMapSync<Uuid, Arc<Vec<Beginning>>>,
 }
@@ -32,14 +32,16 @@ impl BucketState {
         self.owner.as_ref().map_or(0, |owner| owner.intrusions)
     }
 
-    /// Returns where a partition begins.
+    /// Returns the offsets and term with which the replicas of a partition start. They differ from the default after a
+    /// restore.
     pub fn beginning(&self, topic_id: Uuid, partition: i32) -> Beginning {
         let Some(partitions) = self.beginnings.get(&topic_id) else { return Beginning::default() };
         let Ok(index) = usize::try_from(partition) else { return Beginning::default() };
         partitions.get(index).copied().unwrap_or_default()
     }
 
-    /// Returns the change that gives a partition another beginning from now on.
+    /// Returns the change that sets the offsets and term with which new replicas of a partition start, or `None` if
+    /// they are already set.
     pub(in crate::controller) fn begin_at(
         &self,
         topic_id: Uuid,

@@ -34,7 +34,8 @@ pub struct Owner {
     /// Whether the `owner` object is to be overwritten whatever it contains, also in the folders of the origins.
     #[prost(bool, tag = "4")]
     pub takes_over: bool,
-    /// Counts the times that another cluster may have written to the folder. Leaders then look at their backups again.
+    /// Counts the times that another cluster may have written to this cluster's folder. Each increase makes partition
+    /// leaders check their backups again.
     #[prost(uint32, tag = "5")]
     pub intrusions: u32,
 }
@@ -84,13 +85,13 @@ pub struct Beginning {
     pub term: u64,
 }
 
-/// The beginnings of a topic's partitions.
+/// The initial offsets and terms of a restored topic's partitions.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Beginnings {
     /// The topic's id.
     #[prost(bytes = "vec", tag = "1")]
     pub topic_id: Vec<u8>,
-    /// The beginning of each partition, in the order of their numbers.
+    /// The initial offsets and term of each partition, in the order of the partition numbers.
     #[prost(message, repeated, tag = "2")]
     pub partitions: Vec<Beginning>,
 }

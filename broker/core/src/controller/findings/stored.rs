@@ -4,7 +4,7 @@ use prost::Message;
 
 use crate::controller::holdings::Holding;
 
-/// Most findings that are kept, and most bytes of the message of each.
+/// Maximum number of findings that the controller keeps. The message of each has a length limit too.
 const KEPT_FINDINGS: usize = 200;
 
 const MESSAGE_BYTES: usize = 1000;

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::error::ForwardError;
 use crate::config::Settings;
 
-/// How a command travels to the controller's leader.
+/// Encodes and decodes a command that a node forwards to the controller's leader.
 pub(in crate::controller) trait Forward: Sized {
     /// Returns the payload. It leaves out new ids and the settings of this process.
     fn encode(self) -> Vec<u8>;

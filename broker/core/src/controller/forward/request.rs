@@ -128,7 +128,8 @@ struct WithdrawnReplica {
     end: LogEndChange,
 }
 
-/// The topic names of older versions are stored separately, because the version that is sent lacks them.
+/// A forwarded DeleteTopics request. The topic names of older request versions are stored separately, because the
+/// version that is forwarded lacks them.
 #[derive(Clone, PartialEq, Message)]
 struct TopicDeletion {
     #[prost(bytes = "vec", tag = "1")]
@@ -137,7 +138,8 @@ struct TopicDeletion {
     topic_names: Vec<String>,
 }
 
-/// The downgrade flags of version 0 are stored separately, because the version that is sent lacks them.
+/// A forwarded UpdateFeatures request. The downgrade flags of version 0 are stored separately, because the version that
+/// is forwarded lacks them.
 #[derive(Clone, PartialEq, Message)]
 struct FeatureUpdates {
     #[prost(bytes = "vec", tag = "1")]

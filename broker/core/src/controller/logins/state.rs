@@ -19,7 +19,7 @@ const USER_LOGINS: usize = 100;
 
 pub(super) const USER_LOGIN_BYTES: usize = 512 << 10;
 
-/// Logins by their ids. Expired ones stay until the next one starts.
+/// Browser logins by their ids. Expired logins are removed only when a new login starts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Logins(RedBlackTreeMapSync<Vec<u8>, SizedLogin>);
 

@@ -6,7 +6,8 @@ use super::stored::{Mirror, MirroredTopic};
 use crate::controller::image::Image;
 use crate::rejection::Rejection;
 
-/// The error for an edit that was made from an older state. The node makes another from its newer image.
+/// The error for an edit that was based on an outdated image. The node retries with a new edit based on its newer
+/// image.
 pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
 
 /// Returns the error for a name that no mirror has.

@@ -7,10 +7,10 @@ use prost::Message;
 use super::stored::Mirror;
 use crate::controller::security::stored::MemberChange;
 
-/// The setting of a mirror that asks for groups of users.
+/// The mirror setting that enables copying user groups from the source.
 pub const USER_GROUPS: &str = "user-groups";
 
-/// The members that differ from the source.
+/// The members of user groups that have to be added or removed to match a mirror's source.
 #[derive(Clone, PartialEq, Message)]
 pub struct SourceMembers {
     #[prost(message, repeated, tag = "1")]

@@ -17,7 +17,7 @@ pub struct Promotion {
     /// The names of the topics, each with the number of partitions that were compared with the source.
     #[prost(btree_map = "string, uint32", tag = "1")]
     pub topics: BTreeMap<String, u32>,
-    /// Whether these are all topics that are left, and the mirror gets no more.
+    /// Whether these are all the remaining topics, so that the mirror is promoted as a whole and copies no new topics.
     #[prost(bool, tag = "2")]
     pub is_final: bool,
 }
@@ -29,7 +29,7 @@ pub struct Ends {
     pub(super) ends: Vec<PartitionEnd>,
 }
 
-/// A partition that has committed the end of its mirror.
+/// A promoted partition whose leader has committed the entry that ends mirroring.
 #[derive(Clone, PartialEq, Message)]
 pub struct PartitionEnd {
     /// The id of the local topic.
@@ -38,12 +38,13 @@ pub struct PartitionEnd {
     /// Partition number.
     #[prost(int32, tag = "2")]
     pub partition: i32,
-    /// The end of what was copied.
+    /// The offset after the last record that was copied.
     #[prost(int64, tag = "3")]
     pub end: i64,
 }
 
-/// Begins a promotion, unless the mirror has got a topic or a partition that nobody has compared (mirror rule 8).
+/// Begins a promotion. It is rejected if the mirror has gained a topic or a partition that was not compared with the
+/// source (mirror rule 8).
 pub(super) fn begin(image: &Image, mirror: &Mirror, promotion: &Promotion) -> Result<Vec<Change>, Rejection> {
     let mut changes = Vec::new();
     for (name, compared) in &promotion.topics {

@@ -12,7 +12,7 @@ use crate::controller::security::acls;
 use crate::controller::security::quotas::{self, Entity, QuotaKey, Rate};
 use crate::controller::tracked_map::TrackedMap;
 
-/// All mirrors. A copy shares all that has not changed.
+/// All mirrors. Clones share the data that has not changed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Mirrors {
     mirrors: RedBlackTreeMapSync<String, Arc<Mirror>>,

@@ -10,7 +10,7 @@ use crate::config::Settings;
 use crate::controller::security::stored::{AclChange, QuotaChange};
 use crate::controller::uuids::uuid_of;
 
-/// A copy of another cluster, which is its source.
+/// A mirror, which continuously copies topics from another cluster, its source.
 #[derive(Clone, PartialEq, Eq, Message)]
 #[prost(skip_debug)]
 pub struct Mirror {
@@ -20,13 +20,13 @@ pub struct Mirror {
     /// A random UUID. A mirror that is created again gets a new one.
     #[prost(bytes = "vec", tag = "2")]
     pub id: Vec<u8>,
-    /// Is 1 at creation, and rises by one with each change.
+    /// The revision is 1 at creation, and increases by one with each change.
     #[prost(uint64, tag = "3")]
     pub revision: u64,
     /// Whether the whole mirror is paused.
     #[prost(bool, tag = "4")]
     pub is_paused: bool,
-    /// Whether it was promoted as a whole, so that it gets no more topics.
+    /// Whether the mirror was promoted as a whole, so that it copies no new topics.
     #[prost(bool, tag = "5")]
     pub is_promoted: bool,
     /// The cluster id of the source.
@@ -67,7 +67,7 @@ pub struct MirroredTopic {
     /// The topic's [`Phase`].
     #[prost(enumeration = "Phase", tag = "5")]
     pub phase: i32,
-    /// The settings that the mirror has set. A local setting with another value is that of an operator.
+    /// The topic settings that the mirror has set. If the local topic has a different value, an operator has set it.
     #[prost(btree_map = "string, string", tag = "6")]
     pub settings: Settings,
     /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has
@@ -76,7 +76,7 @@ pub struct MirroredTopic {
     pub ends: Vec<i64>,
 }
 
-/// The life of a mirrored topic.
+/// The stage that a mirrored topic has reached between its creation and its promotion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Phase {
     /// The topic's leaders fetch from the source, unless the whole mirror is paused.
@@ -132,7 +132,7 @@ pub(in crate::controller) struct AddedChange {
     pub(super) acl: Option<AclChange>,
     #[prost(message, optional, tag = "3")]
     pub(super) removed_acl: Option<AclChange>,
-    /// Without a value, it is removed.
+    /// The quota that the mirror has set. If it has no value, the mirror's quota is removed.
     #[prost(message, optional, tag = "4")]
     pub(super) quota: Option<QuotaChange>,
 }
@@ -166,9 +166,11 @@ impl MirroredTopic {
         uuid_of(&self.source_id)
     }
 
-    /// Returns where a group continues that is at `offset` in the source. `local` is from the local log start to the
-    /// high watermark, as read before this image: records above the copied end are not those of the source (mirror rule
-    /// 9). Returns `None` while that end is unknown.
+    /// Returns the offset at which a group continues in this cluster, given its `offset` in the source. The result is
+    /// clamped to `local` and, once a promotion has begun, to the end of the copied records, because later records are
+    /// not from the source (mirror rule 9). Returns `None` while that end is unknown.
+    ///
+    /// `local` is the range from the local log start to the high watermark, and must have been read before this image.
     pub fn copied_offset(&self, partition: i32, offset: i64, local: RangeInclusive<i64>) -> Option<i64> {
         let offset = offset.max(*local.start()).min(*local.end());
         if planted!(CopiedOffsetNotCapped) {
@@ -182,8 +184,8 @@ impl MirroredTopic {
         self.ends.get(usize::try_from(partition).ok()?).copied().filter(|end| *end >= 0)
     }
 
-    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says
-    /// nothing about how far the copy has come.
+    /// Whether the mirror still copies this topic. This is true until the topic's promotion begins, even while it is
+    /// paused, and says nothing about how far the copy has progressed.
     pub fn is_copied(&self) -> bool {
         matches!(self.phase(), Phase::Copying | Phase::Paused)
     }

@@ -45,7 +45,7 @@ pub struct SourceTopic {
     /// The number of the topic's partitions.
     #[prost(uint32, tag = "4")]
     pub partitions: u32,
-    /// All settings that the mirror wants it to have here.
+    /// All settings that the mirror wants the local topic to have.
     #[prost(btree_map = "string, string", tag = "5")]
     pub settings: Settings,
 }

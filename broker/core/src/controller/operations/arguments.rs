@@ -21,7 +21,7 @@ pub struct Removal {
     /// Node id.
     #[prost(int32, tag = "1")]
     pub node_id: i32,
-    /// The moves that take its replicas.
+    /// The moves that transfer the node's replicas to other nodes.
     #[prost(message, repeated, tag = "2")]
     pub moves: Vec<Move>,
 }
@@ -37,7 +37,8 @@ pub struct Plan {
 /// What the controller's leader knows beyond the image.
 #[derive(Clone, PartialEq, Message)]
 pub struct Observation {
-    /// The nodes that vote in the controller's Raft group. Empty unless each of them knows that these are the voters.
+    /// The nodes that vote in the controller's Raft group. The list is empty unless each of these nodes knows that they
+    /// are the voters.
     #[prost(int32, repeated, tag = "1")]
     pub voters: Vec<i32>,
     /// The nodes from which the leader gets no heartbeats.

@@ -19,7 +19,7 @@ use crate::controller::image::{Image, Partition};
 const MOVES_PER_NODE: usize = 16;
 /// Limit of running moves that copy large replicas to one node.
 const LARGE_MOVES_PER_NODE: usize = 2;
-/// A move is large from this size on.
+/// The replica size from which a move counts as large.
 const LARGE_BYTES: u64 = 16 << 20;
 
 enum MoveProgress<'a> {
@@ -71,7 +71,7 @@ impl Move {
     }
 }
 
-/// Puts these moves in place of all that have not started.
+/// Returns the changes that replace all moves that have not started with `moves`.
 pub(super) fn replace_waiting(image: &Image, moves: &[Move]) -> Vec<Change> {
     let queue = &image.operations.moves;
     let partitions: BTreeSet<PartitionId> = moves.iter().map(Move::partition_id).collect();

@@ -218,7 +218,7 @@ fn is_in_service(image: &Image, node_id: i32) -> bool {
     image.is_alive(node_id) && image.operations.mode(node_id) != Mode::Drained
 }
 
-/// Says what to do about a missing majority: the remedies, if there are any.
+/// Returns the advice for an error about a missing majority: the list of `remedies`, or `otherwise` if there are none.
 fn advice(remedies: &[String], otherwise: &str) -> String {
     if remedies.is_empty() { otherwise.to_owned() } else { format!("first {}", named(remedies)) }
 }

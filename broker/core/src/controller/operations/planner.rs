@@ -22,9 +22,10 @@ use super::stored::{Mode, Move};
 use crate::controller::image::{Broker, Image, Partition, Topic};
 use crate::rejection::Rejection;
 
-/// A node's bytes may differ from its share by one in this many.
+/// A node counts as balanced if its bytes differ from its fair share by at most one part in this many (10%).
 const TOLERANCE: i128 = 10;
-/// A node's bytes may always differ from its share by this amount. Below it, replica counts say more about the load.
+/// A node counts as balanced if its bytes differ from its fair share by at most this amount. For smaller differences,
+/// replica counts are a better measure of load.
 const TOLERATED_BYTES: i128 = 32 << 20;
 
 /// What the nodes that answered have on their disks.
@@ -107,11 +108,12 @@ pub(super) fn plan_evacuation(image: &Image, usage: &Usage) -> Vec<Move> {
 enum Goal {
     Racks,
     Bytes,
-    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one
-    /// later.
+    /// Spread each topic's replicas evenly, but move replicas only away from nodes above the average. Otherwise a node
+    /// could lose a replica and get another one later.
     FullestOfTopic,
     Topic,
-    /// Like `Replicas`, but only nodes with more replicas than the average give one away.
+    /// Spread the replicas of all topics evenly, but move replicas only away from nodes that have more than the
+    /// average.
     Fullest,
     Replicas,
 }
@@ -127,9 +129,9 @@ struct NodeLoad<'a> {
     /// after it has given some away.
     is_full: bool,
     bytes: i128,
-    /// The bytes that fit on it, with those that it has.
+    /// The total bytes that fit on the node, including those that it already stores.
     capacity: i128,
-    /// The bytes that it should have.
+    /// The node's fair share of all bytes, in proportion to its capacity.
     share: i128,
 }
 
@@ -158,21 +160,22 @@ impl<'a> NodeLoad<'a> {
         self.is_open && !self.is_full
     }
 
-    /// Returns the squared distance of the node from its share of the bytes if it had `more` bytes, or 0 within the
-    /// tolerance.
+    /// Returns the square of the amount by which the node would deviate from its fair share of bytes beyond the
+    /// tolerance, if it had `more` additional bytes.
     fn imbalance(&self, more: i128) -> i128 {
         let tolerance = (self.share / TOLERANCE).max(TOLERATED_BYTES);
         ((self.bytes + more - self.share).abs() - tolerance).max(0).saturating_pow(2)
     }
 }
 
-/// A partition, and where the plan has it so far.
+/// A partition, with the nodes that the plan has assigned it to so far.
 struct Slot<'a> {
     topic: &'a Topic,
     topic_number: usize,
     partition: &'a Partition,
     bytes: i128,
-    /// Positions in the planner's nodes, the preferred leader first.
+    /// The nodes of the partition's replicas, as indexes into the planner's list of nodes. The preferred leader is
+    /// first.
     nodes: Vec<usize>,
 }
 
@@ -182,7 +185,7 @@ impl Slot<'_> {
     }
 }
 
-/// Numbers of replicas or of leaders by node: of each topic, and of all.
+/// The number of replicas or of leaders on each node, for each topic and for all topics together.
 struct Counts {
     of_topic: Vec<Vec<usize>>,
     of_all: Vec<usize>,
@@ -208,12 +211,13 @@ impl Counts {
         self.add(topic, to);
     }
 
-    /// Whether a shift spreads the topic better.
+    /// Whether moving a replica or a leadership from node `from` to node `to` spreads the topic more evenly.
     fn helps_topic(&self, topic: usize, from: usize, to: usize) -> bool {
         self.of_topic[topic][from] > self.of_topic[topic][to] + 1
     }
 
-    /// Whether a shift spreads all topics together better, and this one no worse.
+    /// Whether moving a replica or a leadership from node `from` to node `to` spreads all topics together more evenly,
+    /// without making `topic` less even.
     fn helps_all(&self, topic: usize, from: usize, to: usize) -> bool {
         self.of_topic[topic][from] > self.of_topic[topic][to] && self.of_all[from] > self.of_all[to] + 1
     }
@@ -281,7 +285,7 @@ impl<'a> Planner<'a> {
         self.nodes.iter().any(|node| node.node_id == node_id && node.is_leaving)
     }
 
-    /// Works out each node's share of the bytes.
+    /// Computes each node's fair share of all bytes, in proportion to its capacity.
     fn share_bytes(&mut self) {
         let mut bytes: i128 = 0;
         let mut capacity: i128 = 0;
@@ -412,7 +416,7 @@ impl<'a> Planner<'a> {
         sum.div_ceil(open_nodes.max(1))
     }
 
-    /// Whether a move serves a goal, and harms none before it.
+    /// Whether moving a replica from `from` to `to` advances `goal` without harming a goal of higher priority.
     fn serves(&self, goal: Goal, slot: &Slot<'_>, from: usize, to: usize) -> bool {
         match goal {
             Goal::Racks => self.effect_on_racks(slot, from, to).is_lt(),
@@ -434,7 +438,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Whether a move spreads neither racks nor bytes worse.
+    /// Whether a move makes neither the spread across racks nor the balance of bytes worse.
     fn is_harmless(&self, slot: &Slot<'_>, from: usize, to: usize) -> bool {
         self.effect_on_racks(slot, from, to).is_le() && self.effect_on_bytes(slot, from, to).is_le()
     }

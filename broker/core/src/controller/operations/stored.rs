@@ -36,7 +36,8 @@ pub struct NodeEntry {
     /// The node's [`Mode`].
     #[prost(enumeration = "Mode", tag = "4")]
     pub mode: i32,
-    /// The data directory that was removed. A later node with the same id reads this entry in the log, too.
+    /// The id of the removed node's data directory. It identifies the removed node, because a later node with the same
+    /// id also reads this entry in the log.
     #[prost(bytes = "vec", tag = "5")]
     pub removed_directory: Vec<u8>,
 }

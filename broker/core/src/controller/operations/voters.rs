@@ -31,8 +31,8 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
     if chosen == image.operations.voters { Vec::new() } else { vec![Kind::voters(chosen).into()] }
 }
 
-/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote
-/// already.
+/// Chooses the voters of the controller's Raft group. It prefers nodes that are alive and not drained, then a spread
+/// over as many racks as possible, and then nodes that are already voters.
 fn choose(image: &Image) -> BTreeSet<i32> {
     let voters = image.controller_voters();
     let mut candidates = BTreeSet::new();

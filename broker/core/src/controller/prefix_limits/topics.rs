@@ -68,7 +68,7 @@ pub(in crate::controller) fn check_settings(
 }
 
 impl Image {
-    /// Returns how many partitions count for a prefix.
+    /// Returns the total number of partitions of the topics whose names begin with `prefix`.
     pub fn partitions_with_prefix(&self, prefix: &str) -> u64 {
         self.topics_with_prefix(prefix).map(|topic| topic.partitions.len() as u64).sum()
     }
@@ -86,7 +86,8 @@ impl Image {
 }
 
 impl PrefixLimits {
-    /// Checks a value against the bound of this name, if there is one. `source` stands before the value in the error.
+    /// Checks a value against the bound called `name`, if there is one. In the error message, `source` is put before
+    /// the value to say where it comes from.
     fn check(&self, name: &str, value: &str, source: &str) -> Result<(), Rejection> {
         let Some(allowed) = self.values.get(name) else { return Ok(()) };
         if Bound::parse(name, allowed).is_ok_and(|bound| bound.allows(value)) {

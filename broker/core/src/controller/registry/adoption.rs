@@ -16,9 +16,10 @@ use crate::controller::prefix_limits::state::Limits;
 /// The schemas that a restored topic needs from the registry of its original cluster.
 #[derive(Default)]
 pub struct Adoption {
-    /// The versions of its subjects, each after those that it references.
+    /// The versions of the topic's subjects, each listed after the versions that it references.
     pub(in crate::controller) versions: Vec<AdoptedVersion>,
-    /// The subjects with ids that mean another schema here, or none. Its records may name any of them.
+    /// The subjects of the original registry whose schema ids are missing here or mean a different schema. The topic's
+    /// records may use any of these ids.
     pub other_subjects: BTreeSet<String>,
 }
 

@@ -19,9 +19,9 @@ use crate::rejection::Rejection;
 
 /// Most versions of a subject, soft-deleted ones included.
 pub const VERSIONS: usize = 10_000;
-/// Highest id or version of an import. The rest is left for what is registered afterwards.
+/// The highest schema id or version number that an import may use. Higher numbers are reserved for later registrations.
 const HIGHEST_IMPORTED: i32 = 2_000_000_000;
-/// The controller's answer to an edit that does not fit its state. The node starts again with its newer image.
+/// The error for an edit that conflicts with the controller's current state. The node retries with its newer image.
 pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
 
 /// A change of one subject or context.
@@ -70,7 +70,7 @@ pub struct Registration {
     /// The version's schema, which the node has checked.
     #[prost(message, required, tag = "1")]
     pub definition: Definition,
-    /// The id of an import.
+    /// The schema id to use, if the version is imported.
     #[prost(int32, optional, tag = "2")]
     pub id: Option<i32>,
     /// The version number to use, if the client names one.
@@ -135,8 +135,9 @@ fn changes(image: &Image, edit: &Edit) -> Result<Vec<Change>, RegistryError> {
 }
 
 impl Registry {
-    /// Returns an edit that holds as long as the subject, the settings above it and the subjects that it references
-    /// stay as they are here. Fails if the controller would not store it.
+    /// Returns an edit that the controller accepts only if the subject, its context, the global context and the
+    /// referenced subjects are unchanged since this state (optimistic concurrency). Fails if the controller would
+    /// reject the edit.
     pub fn edit(&self, subject: &SubjectName, action: Action, max_bytes: u64) -> Result<Edit, RegistryError> {
         let mut read = subject.with_parents().to_vec();
         if let Action::Register(new) = &action {
@@ -148,7 +149,8 @@ impl Registry {
         Ok(edit)
     }
 
-    /// Finds the version that a registration has made, or would not make again.
+    /// Finds the existing version that matches a registration, if there is one. Repeating the registration then creates
+    /// no new version.
     pub fn registered(&self, subject: &SubjectName, new: &Registration) -> Option<&Version> {
         let fits = |version: &&Version| {
             // An import that is run again does not bring back what was deleted since.

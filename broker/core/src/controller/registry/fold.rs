@@ -13,7 +13,7 @@ use super::stored::{ContextHistory, Counters, Deletion, NewSettings, NewVersion,
 use crate::controller::change::{Change, Kind};
 use crate::controller::uuids::uuid_of;
 
-/// What a version or a setting counts against `registry.max.bytes`, besides the name of its subject.
+/// The bytes that each version or setting counts against `registry.max.bytes`, in addition to the name of its subject.
 const ENTRY_BYTES: usize = 256;
 
 impl RegistryStep {
@@ -190,14 +190,15 @@ impl Registry {
         self.bytes += self.bytes_of_entries(name);
     }
 
-    /// Returns what a subject counts without its schemas. Settings count only while it has no version.
+    /// Returns the bytes that a subject counts against `registry.max.bytes`, without its schemas. Its settings count
+    /// only while it has no version.
     pub(super) fn bytes_of_entries(&self, name: &SubjectName) -> u64 {
         let entries = self.subjects.get(name).map_or(0, |subject| subject.versions.size().max(1));
         (entries * entry_bytes(name)) as u64
     }
 }
 
-/// Returns what each version of a subject counts besides its schema.
+/// Returns the bytes that each version of a subject counts against `registry.max.bytes`, in addition to its schema.
 pub(super) fn entry_bytes(subject: &SubjectName) -> usize {
     ENTRY_BYTES + subject.context.len() + subject.name.len()
 }

@@ -29,7 +29,8 @@ impl Registry {
         RegistryStep::IdFloor(id.max(self.id_floor)).of(&SubjectName::default())
     }
 
-    /// Whether the next id follows a skip, and not an id that was imported from far above it.
+    /// Whether new schema ids come from the range that this registry has skipped to, rather than following an imported
+    /// id far above that range.
     pub(super) fn has_own_range(&self) -> bool {
         self.id_floor > 0 && self.last_id() - self.id_floor < SKIPPED_IDS
     }

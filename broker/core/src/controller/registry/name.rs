@@ -83,7 +83,8 @@ impl SubjectName {
         VersionName { subject: self.clone(), number }
     }
 
-    /// Returns the text that means this subject within a context.
+    /// Returns the subject's name as it is written from within `context`: the plain name if the subject is in that
+    /// context, and `:context:name` otherwise.
     pub fn within(&self, context: &str) -> String {
         let is_plain = self.context == context && !self.is_context();
         if is_plain { self.name.clone() } else { format!(":{}:{}", self.context, self.name) }

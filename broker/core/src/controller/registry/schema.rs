@@ -18,10 +18,10 @@ pub struct Definition {
     /// The schemas that the text refers to.
     #[prost(message, repeated, tag = "3")]
     pub references: Vec<Reference>,
-    /// JSON, or empty.
+    /// The schema's metadata as JSON, or an empty string.
     #[prost(string, tag = "4")]
     pub metadata: String,
-    /// JSON, or empty.
+    /// The schema's rule set as JSON, or an empty string.
     #[prost(string, tag = "5")]
     pub rule_set: String,
     /// The schema's GUID, in 16 bytes.

@@ -11,13 +11,13 @@ use super::name::{SubjectName, VersionName};
 use super::schema::Definition;
 use super::settings::SubjectSettings;
 
-/// All schemas and subjects. A copy shares all that has not changed.
+/// All schemas and subjects. Clones share the data that has not changed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Registry {
     pub(super) contexts: RedBlackTreeMapSync<String, SchemaContext>,
     /// The subjects that have a version or a setting. The settings of a context are under its empty subject name.
     pub(super) subjects: RedBlackTreeMapSync<SubjectName, Subject>,
-    /// The GUID, context and id of each schema. Numbers compare faster than bytes.
+    /// The GUID, context and id of each schema. The GUID is stored as a `u128`, which compares faster than bytes.
     pub(super) guids: RedBlackTreeSetSync<(u128, String, i32)>,
     /// A referenced version, and a version that references it.
     pub(super) referrers: RedBlackTreeSetSync<(VersionName, VersionName)>,
@@ -163,7 +163,7 @@ impl Registry {
         self.is_mirrored
     }
 
-    /// Returns what counts against `registry.max.bytes`.
+    /// Returns the bytes that count against `registry.max.bytes`.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }

@@ -27,7 +27,7 @@ pub(super) enum RegistryStep {
     /// The highest id and the removed ids of a context. Only snapshots have this, because they omit removed versions.
     #[prost(message, tag = "6")]
     Context(ContextHistory),
-    /// In snapshots only.
+    /// Sets the registry's counters. Only snapshots contain this step.
     #[prost(message, tag = "7")]
     Counters(Counters),
 }
@@ -63,7 +63,7 @@ pub struct Deletion {
 pub(super) struct NewSettings {
     #[prost(message, required, tag = "1")]
     pub(super) settings: SubjectSettings,
-    /// In snapshots only.
+    /// The subject's revision. Only snapshots set this.
     #[prost(uint64, optional, tag = "2")]
     pub(super) revision: Option<u64>,
 }

@@ -18,7 +18,8 @@ use crate::controller::prefix_limits::state::Limits;
 pub(super) const MAX_REFILLS: u64 = 100;
 
 impl Registry {
-    /// Returns the bytes of the subjects that have the ACLs of a topic with this prefix.
+    /// Returns the stored bytes of the subjects that belong to topics with this name prefix. A subject belongs to the
+    /// topic whose ACLs apply to it.
     pub fn bytes_with_prefix(&self, prefix: &str) -> u64 {
         let mut bytes = 0;
         for context in self.contexts_with_subjects() {
@@ -70,7 +71,8 @@ impl Registry {
         Ok(())
     }
 
-    /// Returns the changes that count a permanent deletion for the prefixes of its subject.
+    /// Returns the changes that add the bytes of permanently deleted versions to the counters of the prefixes that
+    /// limit their subject.
     pub(super) fn count_removal(&self, subject: &SubjectName, step: &RegistryStep, limits: &Limits) -> Vec<Change> {
         let RegistryStep::Deleted(Deletion { numbers, is_permanent: true }) = step else { return Vec::new() };
         let versions = numbers.iter().filter_map(|number| self.version(&subject.version(*number)));

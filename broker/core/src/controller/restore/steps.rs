@@ -11,8 +11,8 @@ use crate::controller::findings::stored::{KeptFinding, KeptFindings};
 use crate::controller::registry::{AdoptedVersion, Adoption};
 use crate::controller::subscriptions::state::Subscription;
 
-/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times
-/// longer.
+/// The size at which a restore step is closed: the item that reaches this size is the step's last. The resulting
+/// command is a few times larger, because it also lists the replicas of each partition.
 const STEP_BYTES: usize = 64 * 1024;
 
 /// One step of a restore, which is one request to the controller.
@@ -38,10 +38,11 @@ pub(super) enum StepAction {
     Finish(()),
     #[prost(message, tag = "7")]
     Cancel(()),
-    /// One topic in a running cluster. It belongs to no run.
+    /// Restores one topic into a running cluster. This action is not part of a run that restores a whole cluster.
     #[prost(message, tag = "8")]
     Topic(SavedTopic),
-    /// Skips schema ids and producer ids. This action and all later ones in this list belong to no run.
+    /// Skips schema ids and producer ids. This variant and all later variants are not part of a run that restores a
+    /// whole cluster.
     #[prost(message, tag = "9")]
     SkipIds(SkipIds),
     #[prost(message, tag = "10")]
@@ -56,7 +57,7 @@ pub(super) enum StepAction {
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Begin {
-    /// The cluster whose backup it is, and then its own origins.
+    /// The id of the cluster that made the backup, followed by the ids of the clusters that it was restored from.
     #[prost(bytes = "vec", repeated, tag = "1")]
     pub(super) origins: Vec<Vec<u8>>,
     #[prost(int64, tag = "2")]
@@ -164,8 +165,8 @@ impl Step {
         Self::single(StepAction::SkipIds(SkipIds { used, random }))
     }
 
-    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have
-    /// the plan.
+    /// Returns the request that restores a lost partition in place, on the node of the replica `raft_id`. The restore
+    /// plan must already be in the partition's bucket folder.
     pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
         let topic_id = topic_id.as_bytes().to_vec();
         Self::single(StepAction::Partition(LostPartition { topic_id, partition, raft_id, beginning }))

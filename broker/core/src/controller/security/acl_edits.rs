@@ -21,15 +21,17 @@ use crate::controller::image::Image;
 use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
-/// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
+/// Maximum number of rules that the filters of one DeleteAcls request may scan. The remaining filters are rejected.
 const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
 
-/// The working memory of deleting a rule, for its change, the entry and the reply, and how often these hold its names.
+/// The working memory for deleting one rule: its change, its part of the log entry and its part of the reply. These
+/// also hold `DELETION_COPIES` copies of the rule's names.
 const DELETION_BYTES: usize = 768;
 
 const DELETION_COPIES: usize = 5;
 
-/// The most working memory of one deletion. Its entry and its reply have to fit into a frame between nodes.
+/// Limit of the working memory for one DeleteAcls request. Its log entry and its reply have to fit into a frame between
+/// nodes.
 const MAX_DELETION_BYTES: usize = 256 << 20;
 
 /// CreateAcls. Each rule is checked on its own, and one that exists already is no error.
@@ -132,7 +134,7 @@ pub(in crate::controller) fn delete(
     (changes, DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() })
 }
 
-/// Returns the working memory of deleting all that a request finds at once.
+/// Returns the working memory that is needed to delete all rules that match a request in a single step.
 pub(in crate::controller) fn deletion_bytes(image: &Image, request: &DeleteAclsRequest) -> usize {
     let mut bytes = 0;
     for filter in deletion_filters(image, request).flatten() {

@@ -23,7 +23,7 @@ use super::user_groups::GroupSources;
 use crate::controller::limits::MAP_ENTRY_BYTES;
 use crate::rejection::Rejection;
 
-/// The part of an ACL that is left once its resource and its principal are known.
+/// The host, operation and permission of an ACL. Its resource and its principal are the keys under which it is stored.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct AclEntry {
     /// The host as the client wrote it, because tools that manage ACLs compare the text.
@@ -46,15 +46,16 @@ struct Pattern<'a> {
     entries: &'a Entries,
 }
 
-/// The rules for one type of resource. A name falls under a literal pattern, `*`, and every prefix of it: one look for
-/// each length that prefixes have.
+/// The rules for one type of resource. A name is matched by its literal pattern, by `*`, and by each of its prefixes,
+/// which takes one lookup for each distinct prefix length.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct OfType {
     literal: RedBlackTreeMapSync<String, Entries>,
     prefixed: RedBlackTreeMapSync<usize, RedBlackTreeMapSync<String, Entries>>,
 }
 
-/// All rules. A decision reads only those of its resource that name its principal or a group.
+/// All ACL rules. An authorization check reads only the rules of its resource that name the client's principal or a
+/// group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Acls {
     by_type: BTreeMap<ResourceType, OfType>,

@@ -26,7 +26,7 @@ struct UserOutcome<'a> {
 }
 
 impl CredentialEdit {
-    /// Whether this is the new credential for one that `before` removes.
+    /// Whether this edit sets a new credential for the same mechanism whose credential the edit `before` removes.
     fn replaces(&self, before: &Self) -> bool {
         before.credential.is_none() && self.credential.is_some() && self.mechanism == before.mechanism
     }

@@ -66,11 +66,12 @@ pub struct Credential {
     pub server_key: Vec<u8>,
     /// Number of hash iterations.
     pub iterations: i32,
-    /// The epoch in which the credential was created. A changed password keeps it, so that live connections stay.
+    /// The security epoch in which the credential was created. Changing the password keeps this value, so that existing
+    /// connections stay open.
     pub since: u64,
 }
 
-/// Keys are never printed.
+/// Omits the keys, which must never be printed.
 impl fmt::Debug for Credential {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "Credential {{ iterations: {}, since: {} }}", self.iterations, self.since)

@@ -18,7 +18,7 @@ use crate::controller::image::Image;
 use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
-/// Values that are whole numbers may differ from one by this much, as in Kafka.
+/// The tolerance by which the value of an integer quota may differ from a whole number, as in Kafka.
 const WHOLE: f64 = 1e-6;
 
 impl QuotaKey {
@@ -26,7 +26,7 @@ impl QuotaKey {
         !matches!(self, Self::RequestPercentage | Self::ControllerMutationRate)
     }
 
-    /// The largest value: Kafka stores whole numbers in 32 or 64 bits.
+    /// Returns the largest value of this quota. Kafka stores integer quotas in 32 or 64 bits.
     fn highest(self) -> f64 {
         match self {
             Self::ConnectionCreationRate => f64::from(i32::MAX),

@@ -74,7 +74,7 @@ pub struct Entity {
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Rate(pub f64);
 
-/// No value is NaN.
+/// Equality is total, because a rate is never NaN.
 impl Eq for Rate {}
 
 /// All quotas.
@@ -156,8 +156,8 @@ impl Quotas {
         None
     }
 
-    /// Returns the quota for new connections from an address, and the entity that shares it. `host` stands for all
-    /// addresses that the same host may use.
+    /// Returns the quota for new connections from an address, and the entity that shares it. The default quota is
+    /// tracked under `host`, which represents all addresses that the same host may use.
     pub fn of_address(&self, address: IpAddr, host: IpAddr) -> Option<(Entity, f64)> {
         let own = Entity::of_address(Name::Only(address_name(address)));
         if let Some(rate) = self.get(&own, QuotaKey::ConnectionCreationRate) {
@@ -192,7 +192,7 @@ impl Quotas {
     }
 }
 
-/// Returns the only spelling under which an address has a quota.
+/// Returns the canonical spelling of an address, under which its quota is stored.
 pub fn address_name(address: IpAddr) -> String {
     address.to_canonical().to_string()
 }
@@ -211,7 +211,7 @@ pub(in crate::controller) fn stored(entity: &Entity, key: QuotaKey, value: Optio
     }
 }
 
-/// Returns `None` for a key of a newer release.
+/// Decodes a stored quota change into its entity, key and value. Returns `None` if the key comes from a newer release.
 pub(in crate::controller) fn read(change: QuotaChange) -> Option<(Entity, QuotaKey, Option<f64>)> {
     let entity = Entity {
         user: change.user.map(Name::from_subject),

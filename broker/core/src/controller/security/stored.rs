@@ -60,7 +60,7 @@ pub(in crate::controller) struct CredentialChange {
     pub(in crate::controller) since: u64,
 }
 
-/// Keys are never printed.
+/// Omits the keys, which must never be printed.
 impl fmt::Debug for CredentialChange {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { user, mechanism, iterations, since, .. } = self;
@@ -79,7 +79,7 @@ pub(in crate::controller) struct CredentialRemovedChange {
     pub(in crate::controller) mechanism: i32,
 }
 
-/// A rule, with Kafka's numbers.
+/// An ACL rule as the controller's log stores it, with Kafka's numeric codes for its enums.
 #[derive(Clone, PartialEq, Message)]
 pub(in crate::controller) struct AclChange {
     #[prost(int32, tag = "1")]
@@ -107,7 +107,8 @@ pub(in crate::controller) struct MemberChange {
     pub(in crate::controller) principal: String,
     #[prost(bool, tag = "3")]
     pub(in crate::controller) is_removed: bool,
-    /// The id of the cluster that a mirror has copied it from. It is empty if an administrator has added it.
+    /// The id of the cluster from which a mirror has copied this member. It is empty if an administrator has added the
+    /// member.
     #[prost(string, tag = "4")]
     pub(in crate::controller) source: String,
 }

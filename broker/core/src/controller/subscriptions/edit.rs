@@ -25,7 +25,7 @@ const REQUEST_SETTINGS: usize = 200;
 
 /// A client's changes of settings.
 pub struct Edit<'a> {
-    /// The settings. One without a value gets its default.
+    /// The settings to change. A setting without a value is reset to its default.
     pub settings: &'a [AlteredSetting],
     /// The client that asks for the changes, and becomes the owner.
     pub owner: Owner,
@@ -35,7 +35,7 @@ pub struct Edit<'a> {
     pub now_ms: i64,
 }
 
-/// A revision that is not stored yet. The starts of its new topics are still missing.
+/// A new revision of a subscription that is not stored yet. The start offsets for its new topics are still missing.
 pub struct Edited {
     /// The subscription.
     pub subscription: Subscription,

@@ -8,7 +8,7 @@ use http::{HeaderName, HeaderValue, Uri};
 
 /// Length of the key in a secret that the cluster makes.
 pub const SECRET_BYTES: usize = 32;
-/// What a secret begins with, and the lengths of its key, as in Standard Webhooks.
+/// The prefix of a signing secret. It and the allowed key lengths follow the Standard Webhooks specification.
 const SECRET_PREFIX: &str = "whsec_";
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 

@@ -39,7 +39,8 @@ use crate::rejection::Rejection;
 pub const SUBSCRIPTIONS: usize = 1000;
 /// Most pairs of a subscription and one of its partitions in a cluster. Each takes memory on the partition's leader.
 const SUBSCRIBED_PARTITIONS: usize = 100_000;
-/// The error for a revision that does not follow the stored one. The node makes another from its newer image.
+/// The error for a revision that does not directly follow the stored revision. The node retries with a new revision
+/// based on its newer image.
 pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
 
 impl Subscription {
@@ -93,7 +94,8 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     }
 }
 
-/// Checks the partitions of all subscriptions, if this one gets more. Topics may have grown beyond the limit.
+/// Checks the limit on the total number of partitions of all subscriptions, but only if `new` adds partitions. The
+/// total may already exceed the limit, because topics can grow.
 fn check_partitions(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     let before = image.subscription(&new.name).map_or(0, |old| old.partition_count(image));
     let added = new.partition_count(image).saturating_sub(before);

@@ -30,12 +30,14 @@ const AS: &str = "as";
 
 const MAX_TOPICS: usize = 100;
 const MAX_HEADERS: usize = 32;
-/// Length limits of a setting's name, of a value other than the topics, and of all settings together.
+/// Length limit of a setting's name. `VALUE_BYTES` limits each value except the list of topics, and `TOTAL_BYTES`
+/// limits all settings together.
 const NAME_BYTES: usize = 128;
 const VALUE_BYTES: usize = 8192;
 const TOTAL_BYTES: usize = 32_000;
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-/// The sizes that a subscription's window may have. A save holds all its unfinished records.
+/// The allowed range for the number of unfinished records that a subscription has in one partition. It is limited
+/// because each save of the queue contains all of them.
 const WINDOWS: RangeInclusive<usize> = 2000..=4000;
 
 /// The settings with a fixed name, and their defaults.
@@ -72,15 +74,15 @@ pub struct DeliverySettings {
     pub url: Uri,
     /// Whether records of aborted transactions are left out, and those of open ones held back.
     pub reads_committed: bool,
-    /// Most records in a request.
+    /// Maximum number of records in one request.
     pub max_records: usize,
-    /// Most bytes in the body of a request with more than one record.
+    /// Maximum size of the body of a request with more than one record.
     pub max_bytes: usize,
     /// How long a record waits for others that fill its batch.
     pub window_ms: i64,
     /// Which records must not overtake each other.
     pub order: Order,
-    /// Most requests at a time for one partition.
+    /// Maximum number of concurrent requests for one partition.
     pub lanes: usize,
     /// Time limit of a request.
     pub timeout_ms: i64,
@@ -111,16 +113,16 @@ pub struct DeliverySettings {
 pub enum Order {
     /// Records with the same key stay in order.
     Key,
-    /// All of a partition.
+    /// All records of a partition stay in order.
     Partition,
-    /// None.
+    /// Records may be delivered in any order.
     None,
 }
 
 /// How failed records are tried again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Retry {
-    /// Most attempts after the first. `None` for no limit.
+    /// Maximum number of retries after the first attempt, or `None` for no limit.
     pub max: Option<u32>,
     /// The back-off after the first failure. It doubles with each further one.
     pub min_ms: i64,
@@ -155,9 +157,9 @@ pub struct SettingValue {
     pub name: String,
     /// The value in force, unless there is none or it is secret.
     pub value: Option<String>,
-    /// Whether nobody has set it.
+    /// Whether the setting has its default, because nobody has set it.
     pub is_default: bool,
-    /// Whether it can be replaced but never read.
+    /// Whether the setting is write-only: its value can be replaced, but never read.
     pub is_secret: bool,
 }
 
@@ -209,7 +211,8 @@ impl DeliverySettings {
         filter
     }
 
-    /// Returns the most unfinished records of a partition: a full batch for each lane, if that fits.
+    /// Returns the maximum number of unfinished records in one partition: a full batch for each concurrent request,
+    /// clamped to the allowed range.
     pub fn window(&self) -> usize {
         (self.max_records * self.lanes).clamp(*WINDOWS.start(), *WINDOWS.end())
     }
@@ -267,18 +270,19 @@ impl Retry {
         Ok(Self { max, min_ms, max_ms })
     }
 
-    /// Whether a record that has failed so often has no attempts left.
+    /// Whether a record that has failed `failures` times has no attempts left.
     pub fn is_exhausted(self, failures: u32) -> bool {
         self.max.is_some_and(|max| failures > max)
     }
 
-    /// Returns the back-off after so many failures, without its random part.
+    /// Returns the back-off after `failures` failed attempts, without jitter.
     pub fn backoff_ms(self, failures: u32) -> i64 {
         self.min_ms.saturating_mul(1 << failures.saturating_sub(1).min(32)).min(self.max_ms)
     }
 }
 
-/// Whether the value of a setting may be shown. That of an unknown one may be a secret under a misspelt name.
+/// Whether the value of a setting may be shown. The value of an unknown setting is hidden, because it may be a secret
+/// under a misspelt name.
 pub fn is_public_setting(name: &str) -> bool {
     is_known(name) && name != SECRET && name != SECRET_URL && !name.starts_with(HEADERS)
 }
@@ -412,7 +416,8 @@ fn is_quote(character: char) -> bool {
     character == '"' || character == '\'' || CURLY_QUOTES.contains(&character)
 }
 
-/// Says why a condition would hardly match what its author means. The records that it misses would count as done.
+/// Returns a hint if a filter condition is valid but probably does not match what its author intended. This matters
+/// because records that do not match count as done.
 fn likely_mistake(kind: &str, text: &str) -> Option<&'static str> {
     match kind {
         "where" => {

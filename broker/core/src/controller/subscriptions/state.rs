@@ -18,9 +18,9 @@ use crate::controller::uuids::uuid_of;
 pub struct Subscription {
     /// The name.
     pub name: String,
-    /// A subscription that is created again gets a new id.
+    /// The subscription's id. A subscription that is deleted and created again gets a new id.
     pub id: Uuid,
-    /// Is 1 at creation, and rises by one with each change.
+    /// The revision is 1 at creation, and increases by one with each change.
     pub revision: u64,
     /// Whether delivery is paused. Only then may its group be reset.
     pub is_paused: bool,
@@ -34,15 +34,15 @@ pub struct Subscription {
     pub starts: BTreeMap<Uuid, Vec<i64>>,
     /// The settings, or why this release cannot use them.
     pub settings: Result<DeliverySettings, String>,
-    /// The secret settings that it lacks since a restore. It stays paused until there are none.
+    /// The secret settings that the subscription lacks since a restore. It stays paused until all of them are set.
     pub missing: BTreeSet<String>,
     /// The settings as they were given, secrets included.
     pub(super) given: Settings,
-    /// The secret before the current one, and until when it signs too, in ms since 1970.
+    /// The previous signing secret, and the time until which requests are also signed with it, in ms since 1970.
     pub(super) replaced_secret: Option<(String, i64)>,
 }
 
-/// The client whose rights and quotas a subscription has, or the dead letters of a share group.
+/// The client whose permissions and quotas apply to a subscription, or to the dead letters of a share group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Owner {
     /// The client's principal, such as `User:billing`.
@@ -79,7 +79,8 @@ impl Subscription {
         offsets.and_then(|(offsets, partition)| offsets.get(partition)).copied().unwrap_or(0)
     }
 
-    /// Returns the key of the replaced secret, and until when it signs too, in ms since 1970.
+    /// Returns the key of the previous signing secret, and the time until which requests are also signed with it, in ms
+    /// since 1970.
     pub fn replaced_key(&self) -> Option<(SigningKey, i64)> {
         let (secret, until_ms) = self.replaced_secret.as_ref()?;
         Some((SigningKey::parse(secret).ok()?, *until_ms))

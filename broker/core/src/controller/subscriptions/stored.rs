@@ -39,7 +39,7 @@ pub(in crate::controller) struct SubscriptionChange {
     pub(super) has_token: bool,
 }
 
-/// Secrets are never printed.
+/// Omits the secrets, which must never be printed.
 impl fmt::Debug for SubscriptionChange {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { name, revision, .. } = self;

@@ -11,30 +11,32 @@ use super::position::Fetched;
 use super::stored::{LastBatch, Stop, StopReason};
 use crate::data::Copies;
 
-/// Largest batch. It has to fit into a frame between nodes.
+/// Size limit of a batch that a mirror copies. The batch has to fit into a frame between nodes.
 const MAX_BATCH_BYTES: usize = 128 << 20;
-/// Most offsets that one answer may skip. Each 2³¹ of them need a filler.
+/// Maximum number of offsets that one fetch response from the source may skip. Each 2³¹ skipped offsets need one filler
+/// batch.
 const MAX_SKIPPED_OFFSETS: i64 = 1 << 44;
 
-/// The batches to append for one answer.
+/// The batches to append to the local log for one fetch response from the source.
 pub(super) struct Converted {
     pub(super) batches: Vec<BytesMut>,
     /// The offset after the last of the converted batches.
     pub(super) end: Offset,
-    /// The source's epoch of its last batch.
+    /// The source's leader epoch of the last converted batch.
     pub(super) source_epoch: Option<i32>,
     /// Whether the source's compaction has removed records between the local end and `end`.
     pub(super) has_holes: bool,
 }
 
-/// The aborted transactions of an answer, which is read in order.
+/// Tracks the aborted transactions of a fetch response while its batches are read in order.
 struct Aborted {
     /// The producer ids and first offsets of the aborted transactions that have not begun yet, the earliest last.
     later: Vec<(i64, i64)>,
     open: BTreeSet<i64>,
 }
 
-/// Converts the batches from `next` on. `last_batch` is the last local one with records.
+/// Converts the batches of a fetch response, from offset `next` on, into batches for the local log. `last_batch` is the
+/// last local batch with records.
 pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBatch>) -> Result<Converted, Stop> {
     let mut converted = Converted { batches: Vec::new(), end: next, source_epoch: None, has_holes: false };
     let mut copies = Copies::starting_at(next);
@@ -100,7 +102,8 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
     Ok(Converted { batches: copies.ready, ..converted })
 }
 
-/// Takes the next batch, and checks it. The last one of an answer may be incomplete.
+/// Removes the next batch from `records`, and validates it. Returns `None` if no complete batch is left, because the
+/// last batch of a fetch response may be incomplete.
 pub(super) fn next_batch(records: &mut Bytes, offset: Offset) -> Result<Option<Batch>, Stop> {
     if let Some(magic) = records.get(OUTSIDE_CRC - 1).filter(|magic| magic.cast_signed() != MAGIC) {
         return Err(failed(offset, &format!("it has format {magic}, and only format {MAGIC} can be stored")));

@@ -51,13 +51,15 @@ impl DataMachine {
         Ok(JobDecision::Append(Append::Command(command.to_bytes())))
     }
 
-    /// Whether batches are folded as copies.
+    /// Whether the log says that the partition is mirrored and not promoted yet, so that new batches are folded as
+    /// copies from the source.
     pub(super) fn has_copies(&self) -> bool {
         self.mirror.as_ref().is_some_and(|mirror| mirror.end.is_none())
     }
 
-    /// Whether only a mirror may write. Before its first entry, only the image knows that. After its last entry, an old
-    /// image does not count (mirror rule 7).
+    /// Whether the partition is read-only for clients, because a mirror writes to it. Before the mirror's first log
+    /// entry, the topic's settings decide this. After that only the log does, so an outdated image cannot undo a
+    /// promotion (mirror rule 7).
     pub(super) fn is_mirrored(&self, config: &TopicConfig) -> bool {
         if planted!(MirrorFollowsImage) {
             return config.mirror.is_some();
@@ -85,8 +87,8 @@ impl DataMachine {
         Ok(())
     }
 
-    /// Checks that the log has the source's epoch of a batch. The command with it may have been rejected (mirror rule
-    /// 5).
+    /// Checks that the source's leader epoch of a batch was already recorded in the local log. The command that records
+    /// it may have been rejected (mirror rule 5).
     pub(super) fn check_source_epoch(&self, header: &BatchHeader) -> Result<(), String> {
         match &self.mirror {
             Some(mirror) if mirror.progress.source_epoch == header.leader_epoch => Ok(()),
@@ -137,7 +139,8 @@ impl DataMachine {
             .is_some_and(|mirror| mirror.end.is_none() && mirror.progress.source_start > self.log_start.0)
     }
 
-    /// Moves the log start towards the source's with each batch.
+    /// Advances the log start to the source's log start, but not beyond the end of the local log. It is called for each
+    /// copied batch.
     fn follow_source_start(&mut self) {
         if let Some(mirror) = &self.mirror {
             self.raise_log_start(Offset(mirror.progress.source_start).min(self.next_offset));

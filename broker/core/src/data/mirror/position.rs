@@ -47,7 +47,7 @@ pub struct Position {
     last_batch: Option<LastBatch>,
     /// When the partition was last caught up with its source, or else when copying began, in ms since 1970.
     complete_at: i64,
-    /// An end that the source has reported and the partition has not reached yet.
+    /// A last stable offset that the source has reported, and that the local partition has not reached yet.
     target: Option<SourceEnd>,
 }
 
@@ -138,7 +138,8 @@ impl Position {
         (self.complete_at > 0).then(|| Timestamp(self.complete_at.max(newest)))
     }
 
-    /// Checks the source's answer to the question where [`Self::source_epoch`] ends (mirror rule 5).
+    /// Checks the source's answer about the end offset of the leader epoch [`Self::source_epoch`], to detect that its
+    /// log has diverged (mirror rule 5).
     pub fn check_epoch(&self, epoch: i32, end: Offset) -> Result<(), Stop> {
         if planted!(SourceEpochIgnored) {
             return Ok(());
@@ -189,8 +190,8 @@ impl Position {
         if is_same { Ok(()) } else { Err(replaced(own)) }
     }
 
-    /// Updates the time at which the partition was last caught up. Under load it may never reach the source's current
-    /// end, but it does reach each earlier one.
+    /// Updates the time as of which the partition is caught up. Under load, it may never reach the source's current end
+    /// offset, but it does reach each end offset that the source reported earlier.
     fn note_end(&mut self, fetched: &Fetched) {
         let newest = SourceEnd { offset: fetched.last_stable_offset, at: fetched.asked_at };
         for SourceEnd { offset, at } in self.target.into_iter().chain([newest]) {
@@ -236,8 +237,8 @@ impl Position {
         }
     }
 
-    /// Whether the progress has to be written to the log now. Commands must be rare, because a fetched range ends at
-    /// each.
+    /// Whether the mirror's progress has to be written to the log now. Such commands must be rare, because a range of
+    /// the log that is read for a fetch ends at each command.
     fn is_worth_a_command(&self, progress: &Progress, converted: &Converted, config: &TopicConfig) -> bool {
         if self.noted.complete_at == 0 {
             return !converted.batches.is_empty();

@@ -14,7 +14,7 @@ pub enum MirrorRequest {
     /// Return how far the partition is mirrored, once that is committed and a majority has confirmed that this replica
     /// leads.
     Position,
-    /// Store what a mirror knows of its source, if this offset is the next one.
+    /// Store the mirror's progress and the source's state, but only if this offset is the end of the local log.
     Progress(Offset, Progress),
     /// Store why a mirrored partition is no longer copied, or that it is copied again.
     Stop(Option<Stop>),

@@ -20,8 +20,8 @@ pub(in crate::data) struct Mirrored {
     pub(super) end: Option<i64>,
 }
 
-/// What a mirror knows about its source beyond the batches. A command stores all of it, before the batches that depend
-/// on it.
+/// A mirrored partition's record of its source, apart from the batches. A command stores all fields, and precedes the
+/// batches that depend on them.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Progress {
     /// The source's leader epoch of the newest batch that was fetched.
@@ -72,7 +72,7 @@ pub enum StopReason {
     Failed = 0,
     /// The source has lost or replaced records that were copied.
     Diverged = 1,
-    /// The source's topic is gone, or is another one.
+    /// The source's topic was deleted, or was replaced by a new topic with the same name.
     SourceDeleted = 2,
     /// The source may have removed tombstones before they were copied.
     Stale = 3,

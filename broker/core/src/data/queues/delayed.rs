@@ -69,8 +69,8 @@ impl Delayed {
         self.unsaved.insert(record.offset, change);
     }
 
-    /// Makes all records due that wait for a retry. This is saved only as they leave, so that the size of a save does
-    /// not grow with their number.
+    /// Ends the back-off of all records that wait for a retry, so that they are due now. The change is saved only as
+    /// each record leaves the delayed set, so that the size of a save does not grow with their number.
     pub(super) fn end_backoffs(&mut self) {
         for record in self.by_offset.values_mut().filter(|record| record.attempts > 0) {
             self.by_time.remove(&(record.not_before, record.offset));

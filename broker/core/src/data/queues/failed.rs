@@ -28,7 +28,7 @@ impl Failed {
         (changed.collect(), removed.collect())
     }
 
-    /// Notes that the coordinator has all changes up to this one.
+    /// Records that the coordinator has stored all changes up to the change number `change`.
     pub(super) fn confirm(&mut self, change: u64) {
         self.unsaved.retain(|_, unsaved| *unsaved > change);
     }
@@ -85,8 +85,8 @@ impl Failed {
         !overlapping.is_empty()
     }
 
-    /// Merges the oldest ranges while there are too many. Without memory, it merges two, so that their number stops
-    /// growing.
+    /// Merges the oldest ranges while there are too many. If the node is out of memory, it also merges the oldest two,
+    /// so that the number of ranges stops growing.
     fn limit(&mut self, change: u64) {
         if !self.budget.allows_more(self.by_first.len()) {
             self.merge_oldest(change);

@@ -21,7 +21,7 @@ use crate::view::View;
 /// The reason in the dead letter of a record that is older than the maximum age.
 pub(super) const TOO_OLD: &str = "too old";
 
-/// The records that one take has locked so far.
+/// The records that one request to lock records has locked so far.
 struct Taking {
     limits: Limits,
     state: SpanState,
@@ -29,12 +29,13 @@ struct Taking {
     records: usize,
     /// Base offset of the batch of the last record.
     batch: i64,
-    /// The limit of records for this take, if its first record has failed often and is being isolated.
+    /// The maximum number of records for this request, if its first record has failed often and is being isolated.
     isolated: Option<usize>,
 }
 
 impl QueueState {
-    /// Returns what to read for a number of records, if any is available.
+    /// Returns the offsets that a caller has to read in order to lock up to `max_records` records, or `None` if no
+    /// record is available.
     pub(super) fn peek(&self, view: &View, max_records: usize) -> Option<Wanted> {
         let first = self.first_available(view)?;
         let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
@@ -93,7 +94,7 @@ impl QueueState {
         Some(until)
     }
 
-    /// Finishes offsets that have no record for this group.
+    /// Marks the offsets from `first` up to `below` as finished, because they have no record for this group.
     fn skip(&mut self, first: i64, below: i64) {
         let passes_end = self.end.is_some_and(|end| (first..below).contains(&end));
         if passes_end {
@@ -105,7 +106,8 @@ impl QueueState {
         }
     }
 
-    /// Locks, delays or gives up the available records of a run. Returns whether the take may go on.
+    /// Locks the available records of a run. Records that are not due yet are delayed instead, and records that are too
+    /// old are given up. Returns whether the request may lock more records.
     fn lock_run(&mut self, run: &Run, taking: &mut Taking, at: &LeaderContext<'_>) -> bool {
         let age_ms = at.earliest().0.saturating_sub(run.timestamp.max(run.deliver_at));
         let is_old =
@@ -144,7 +146,8 @@ impl QueueState {
         self.end.is_some_and(|end| end > run.last)
     }
 
-    /// Returns the first records of a run that are available, in the window or after it.
+    /// Returns the first available records of a run: either unfinished records in the queue's window, or new records at
+    /// the queue's end offset.
     fn next_available(&self, run: &Run) -> Option<Span> {
         if let Some(span) = self.window.within(run.first, run.last).find(|span| span.is_available()) {
             return Some(Span { first: span.first.max(run.first), last: span.last.min(run.last), ..span.clone() });
@@ -157,14 +160,15 @@ impl QueueState {
         Some(Span::new(end, run.last.min(end + count(self.free_slots_for_new()) - 1)))
     }
 
-    /// Removes available records from the window, or moves the end past them.
+    /// Removes available records from the queue's window of unfinished records, or advances the queue's end offset past
+    /// them if they are new.
     fn take_out(&mut self, span: &Span) {
         self.window.remove(span.first, span.last, Span::is_available);
         self.end = self.end.max(Some(span.last + 1));
     }
 
-    /// Returns how many records of a span may be taken, without any others, if they have failed often. This keeps one
-    /// bad record from using up the attempts of its whole batch.
+    /// Returns the maximum number of records to deliver together if a span has failed often, or `None` if it need not
+    /// be isolated. Isolation keeps one bad record from using up the attempts of its whole batch.
     fn isolated_records(&self, span: &Span, run: &Run, mode: Mode) -> Option<usize> {
         let limit = self.settings.attempt_limit?;
         if mode == Mode::Driver {
@@ -183,7 +187,8 @@ impl Taking {
         Locked { is_isolated: self.records > 0 && self.isolated.is_some(), ranges: self.ranges, lock }
     }
 
-    /// Returns how many records of a span may be added. Those that have failed often are not mixed with others.
+    /// Returns how many records of a span may be added to this response. Records that have failed often are not mixed
+    /// with other records.
     fn allowed(&self, span: &Span, run: &Run, has_failed_often: bool) -> usize {
         let Some(isolated_limit) = self.isolated else {
             let has_records = !self.ranges.is_empty();
@@ -233,7 +238,8 @@ fn continues(before: &LockedRange, range: &LockedRange) -> bool {
     before.last + 1 == range.first && LockedRange { first: range.first, last: range.last, ..*before } == *range
 }
 
-/// Whether a range takes no more records. It ends only with a batch.
+/// Whether a locked range has reached the requested size, so that further records start a new range. A range is only
+/// closed at a batch boundary.
 fn is_full(range: &LockedRange, mode: Mode, is_new_batch: bool) -> bool {
     match mode {
         Mode::Batches(size) => size > 0 && is_new_batch && range.last - range.first + 1 >= count(size),

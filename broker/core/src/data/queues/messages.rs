@@ -19,7 +19,8 @@ const SLOW_RETRY_MS: u64 = 500;
 const QUICK_RETRIES: u32 = 40;
 /// Maximum number of unanswered messages whose answers are still accepted.
 const KEPT: usize = 8;
-/// How long after a confirmed message the leader assumes that the queue was not reset (queue rule 6).
+/// How long the leader assumes that a queue was not reset, counted from when it sent a message that the coordinator has
+/// confirmed (queue rule 6).
 const FRESH_MS: u64 = 5_000;
 
 /// The messages of one queue to its coordinator. One is in flight at a time, unless it had to be repeated (queue rule
@@ -104,7 +105,8 @@ impl Messages {
         self.sent.retain(|sent| sent.sequence != sequence);
     }
 
-    /// Notes the answer to a message. It confirms only what that message held (queue rule 2).
+    /// Records that the coordinator has answered the message `sequence`. The answer confirms only the changes that this
+    /// message contained (queue rule 2).
     pub(super) fn note_confirmed(&mut self, sequence: u64) {
         let newest = self.sent.back().map_or(0, |sent| sent.change);
         while let Some(sent) = self.sent.pop_front_if(|sent| sent.sequence <= sequence) {

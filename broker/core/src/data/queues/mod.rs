@@ -33,8 +33,8 @@ use crate::view::View;
 /// The queues that a partition's leader runs, which are soft state of the data machine.
 #[derive(Default)]
 pub(super) struct Queues {
-    /// The queue of each group. They are boxed, because a node of the map allocates space for eleven, and most
-    /// partitions have one.
+    /// The queue of each group. The queues are boxed, because each B-tree node allocates space for eleven values, and
+    /// most partitions have only one queue.
     by_group: BTreeMap<String, Box<RunningQueue>>,
     deadlines: Deadlines,
     /// Numbers the messages to coordinators (queue rule 1).
@@ -124,7 +124,8 @@ impl Queues {
         self.by_group.is_empty()
     }
 
-    /// Sets the deadline of a queue unless it has an earlier one, or removes the queue if it is over.
+    /// Sets the deadline of a group's queue, unless it already has an earlier deadline. Removes the queue instead if it
+    /// has to be dropped from memory.
     fn schedule(&mut self, group: &str, due: Monotonic) {
         if self.by_group.get(group).is_some_and(|queue| queue.is_over) {
             self.by_group.remove(group);

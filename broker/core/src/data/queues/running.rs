@@ -24,9 +24,10 @@ use crate::view::View;
 const COORDINATOR_WAIT_MS: u64 = 5_000;
 /// How long an unused queue stays in memory.
 const IDLE_MS: u64 = 600_000;
-/// After how long the next waiter is woken, if the last one has left records.
+/// How long to wait before waking the next waiting request, in case the request that was woken last does not take all
+/// available records.
 const WAKE_MS: u64 = 50;
-/// How often the log says that a queue is full of delayed records.
+/// The interval between log warnings that a queue has reached its limit of delayed records.
 const WARNING_MS: u64 = 3_600_000;
 
 /// The context of one step of a queue: the leader's state that it reads, and the outcome that it adds to.
@@ -40,7 +41,8 @@ pub(super) struct QueueStep<'a, 'b> {
 }
 
 impl QueueStep<'_, '_> {
-    /// Replies at once: the state of a queue is in no entry of this log.
+    /// Sends a reply at once. It need not wait for a commit, because the state of a queue is not stored in this
+    /// partition's log.
     pub(super) fn reply(&mut self, token: Token, reply: QueueReply) {
         self.out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Queue(reply)));
     }
@@ -55,7 +57,7 @@ pub(super) struct RunningQueue {
     id: Arc<QueueId>,
     /// The kind of caller for which the queue is loaded.
     pub(super) loader: Origin,
-    /// The id of the subscription that it is for.
+    /// The id of the subscription that the queue belongs to, if any.
     pub(super) subscription: Option<Uuid>,
     /// The queue's state, or `None` until it is loaded.
     state: Option<QueueState>,
@@ -235,7 +237,8 @@ impl RunningQueue {
         is_ready
     }
 
-    /// Whether the start is saved (queue rule 7), and the generation was confirmed lately (queue rule 6).
+    /// Whether the queue may hand out records: the coordinator has stored its start offset (queue rule 7), and has
+    /// recently confirmed its generation (queue rule 6).
     fn is_ready(&self, now: Monotonic) -> bool {
         let mut has_begun =
             self.state.as_ref().is_some_and(|state| state.end.is_some() && state.began <= self.messages.saved);
@@ -332,7 +335,8 @@ impl RunningQueue {
         });
     }
 
-    /// Does everything that follows from a request or from the time. Returns when it has to be called again.
+    /// Runs a queue's pending work after a request or a timeout: expires locks and requests, sends messages to the
+    /// coordinator, and wakes waiters. Returns when it has to be called again.
     pub(super) fn follow_up(&mut self, step: &mut QueueStep<'_, '_>) -> Monotonic {
         let now = step.at.now;
         if let Some(state) = &mut self.state {
@@ -433,8 +437,8 @@ impl RunningQueue {
         self.wake_at
     }
 
-    /// Whether the coordinator has loaded the queue of the same subscription. If not, its image or this node's lags,
-    /// and will catch up.
+    /// Whether the queue that the coordinator has returned belongs to the subscription that this leader expects. If
+    /// not, the coordinator's image or this node's image is outdated, and will catch up.
     fn is_own(&self, loaded: &Loaded) -> bool {
         if planted!(OldSubscriptionLoaded) {
             return true;

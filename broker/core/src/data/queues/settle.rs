@@ -9,7 +9,7 @@ use crate::machine::LeaderContext;
 use crate::queue::{Claim, DropReason, Holder, LockId, LockTime, MAX_DELAYED, Origin, QueueError, Settlement, Verdict};
 
 impl QueueState {
-    /// Settles all records, or none.
+    /// Applies a lock holder's acknowledgements to ranges of records. If any of them is invalid, none is applied.
     pub(super) fn settle(
         &mut self,
         holder: Holder,
@@ -39,7 +39,7 @@ impl QueueState {
         Ok(())
     }
 
-    /// Settles one record for a caller without a session.
+    /// Applies an acknowledgement or another request about one record, for a caller without a share session.
     pub(super) fn settle_claim(
         &mut self,
         offset: i64,
@@ -79,8 +79,8 @@ impl QueueState {
         }
     }
 
-    /// Returns the first offset from `first` on that is not below the queue's start. As in Kafka, settling earlier ones
-    /// has no effect.
+    /// Returns the first offset from `first` on that is not below the queue's start. As in Kafka, acknowledging earlier
+    /// offsets has no effect.
     fn first_unfinished(&self, first: i64, last: i64) -> i64 {
         let start = self.window.all().next().map(|span| span.first).or(self.end).unwrap_or(0);
         let delayed = self.delayed.within(first..=last, 1);

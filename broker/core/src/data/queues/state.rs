@@ -18,22 +18,23 @@ const MAX_BACKOFF_MS: u64 = 3_600_000;
 /// The bytes that are reserved for the text that the node puts before a worker's reason for a dead letter.
 const REASON_PREFIX_BYTES: usize = 30;
 
-/// What a group has done with the records of a partition.
+/// A share group's delivery state for the records of one partition.
 ///
-/// Invariant: no record is both in the window and delayed, and all of them are below the end.
+/// Invariant: no record is both in the window of unfinished records and delayed, and all these records are below `end`.
 pub(super) struct QueueState {
     pub(super) generation: Generation,
-    /// Who created the group.
+    /// The kind of client that created the group.
     pub(super) origin: Origin,
     pub(super) settings: QueueSettings,
-    /// The offset from which no record was handed out. `None` until the start offset is known.
+    /// The offset after the last record that was handed out, or `None` until the start offset is known.
     pub(super) end: Option<i64>,
     pub(super) window: Window,
     pub(super) delayed: Delayed,
     pub(super) failed: Failed,
     /// Counts the changes that have to be saved.
     pub(super) changes: u64,
-    /// The change that must be saved before anything is handed out (queue rule 7).
+    /// The number of the change that set the queue's start offset. It must be saved before any record is handed out
+    /// (queue rule 7).
     pub(super) began: u64,
     /// No lock ends before this time.
     pub(super) next_timeout: Option<Monotonic>,
@@ -95,7 +96,8 @@ impl QueueState {
         self.began = self.change();
     }
 
-    /// Forgets what the queue knows about records that the log has lost: others have their offsets now (queue rule 5).
+    /// Forgets the queue's state for the offsets from `lost` on. The log has lost those records, and other records now
+    /// have their offsets (queue rule 5).
     fn forget_from(&mut self, lost: Offset) {
         if planted!(QueueIgnoresLostRecords) || self.end.is_none_or(|end| end <= lost.0) {
             return;
@@ -123,12 +125,13 @@ impl QueueState {
         if self.settings.reads_committed { view.last_stable_offset } else { view.high_watermark }
     }
 
-    /// Returns how many more records the window takes. Unsaved delayed records count, so that a save stays small.
+    /// Returns how many more unfinished records fit into the queue's window. Unsaved delayed records count too, so that
+    /// a save stays small.
     pub(super) fn free_slots(&self) -> usize {
         self.settings.window.saturating_sub(self.window.records() + self.delayed.unsaved())
     }
 
-    /// Returns how many records after the end may be taken.
+    /// Returns how many new records, at or after the queue's end offset, may be handed out.
     pub(super) fn free_slots_for_new(&self) -> usize {
         if self.delayed.is_full() { 0 } else { self.free_slots() }
     }
@@ -143,7 +146,8 @@ impl QueueState {
         (first < self.readable_end(view).0).then_some(first)
     }
 
-    /// Drops what the log no longer has. Locked records stay, since their holders have them.
+    /// Drops the queue's state for records below `log_start`, which the log no longer has. Locked records stay, because
+    /// their holders have already received them.
     pub(super) fn trim(&mut self, log_start: Offset) {
         let Some(end) = self.end else { return };
         let dead_letters = self.failed.count_below(log_start.0);
@@ -165,8 +169,8 @@ impl QueueState {
         self.count_dropped(DropReason::Retention, lost);
     }
 
-    /// Does what is due: ends locks, moves delayed records into the window, and takes back records whose dead letters
-    /// have no topic any more.
+    /// Runs the queue's timers: expires locks, moves delayed records that are due into the window, and takes back
+    /// records that wait for a dead letter if the group no longer has a dead-letter topic.
     pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
             let timed_out = self.window.remove_all(|span| span.lock_timeout().is_some_and(|until| until <= at.now));

@@ -10,9 +10,9 @@ use crate::queue::{Holder, StoredRange};
 /// The `not_before` of a record that an operator has resent. Such a record is due at once, whatever its age.
 pub(super) const RESENT: i64 = -1;
 
-/// Ranges of records, by their first offset.
+/// The unfinished records of a queue, as ranges by their first offset.
 ///
-/// Invariant: the ranges do not overlap, and the counts are their sums.
+/// Invariant: the ranges do not overlap, and the counters equal the sums over the ranges.
 #[derive(Default)]
 pub(super) struct Window {
     spans: BTreeMap<i64, Span>,
@@ -28,7 +28,7 @@ pub(super) struct Span {
     pub(super) last: i64,
     /// Number of failed attempts.
     pub(super) attempts: u32,
-    /// As in [`StoredRange`], or [`RESENT`].
+    /// The end of the records' back-off, as in [`StoredRange`], or [`RESENT`] if an operator has resent them.
     pub(super) not_before: i64,
     pub(super) state: SpanState,
 }
@@ -91,7 +91,8 @@ impl Window {
         window
     }
 
-    /// Returns the ranges to store. Locked records are available there.
+    /// Returns the ranges in the form in which the coordinator stores them. Locks are not stored, so locked records
+    /// appear as available.
     pub(super) fn save(&self) -> Vec<StoredRange> {
         let mut ranges: Vec<StoredRange> = Vec::new();
         for &Span { first, last, attempts, not_before, ref state } in self.spans.values() {
@@ -158,7 +159,7 @@ impl Window {
         }
     }
 
-    /// Removes and returns the records between two offsets whose span is wanted.
+    /// Removes and returns the records from `first` to `last` that are in spans for which `is_wanted` returns true.
     pub(super) fn remove(&mut self, first: i64, last: i64, is_wanted: impl Fn(&Span) -> bool) -> Vec<Span> {
         if first > last {
             return Vec::new();
@@ -181,7 +182,7 @@ impl Window {
         removed
     }
 
-    /// Removes and returns all spans that are wanted.
+    /// Removes and returns all spans for which `is_wanted` returns true.
     pub(super) fn remove_all(&mut self, is_wanted: impl Fn(&Span) -> bool) -> Vec<Span> {
         self.remove(0, i64::MAX, is_wanted)
     }

@@ -11,10 +11,10 @@ use crate::group::{Context, Decision, Reply};
 use crate::machine::Token;
 use crate::time::millis;
 
-/// Limit of protocols per member. Clients have a handful.
+/// Maximum number of protocols that a member may list in a JoinGroup request. Real clients list only a few.
 const MAX_PROTOCOLS: usize = 64;
-/// Size limit of all protocols of a member, names and metadata together. The record of the group contains them for each
-/// member.
+/// Size limit for the names and metadata of all protocols of one member. The group's metadata record stores them for
+/// each member.
 const MAX_PROTOCOL_BYTES: usize = 1 << 20;
 /// Session timeout of a new member until its first response.
 const NEW_MEMBER_TIMEOUT_MS: u64 = 300_000;
@@ -142,7 +142,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Gives a static member that has restarted its new member id, and fences the old one.
+    /// Replaces the member id of a restarted static member with `new`, and fences requests that use the `old` id.
     fn replace_static(
         &mut self,
         old: &str,
@@ -277,7 +277,8 @@ impl ClassicGroup {
         self.phase_deadline = Some((at.now.after_ms(self.rebalance_ms()), RebalancePhase::Sync));
     }
 
-    /// Makes sure that a member that has joined is the leader. Returns `false` if there is none.
+    /// Makes sure that the group leader is a member that has rejoined in this rebalance, and picks another leader if
+    /// not. Returns `false` if no member has rejoined.
     fn elect_leader(&mut self) -> bool {
         let leader = self.leader.as_ref().and_then(|id| self.members.get(id));
         if leader.is_some_and(|leader| leader.pending_join.is_some()) {
@@ -291,7 +292,7 @@ impl ClassicGroup {
         true
     }
 
-    /// Returns the response for the current generation.
+    /// Returns a member's JoinGroup response for the current generation.
     fn join_response(&self, id: &str, with_members: bool) -> JoinGroupResponse {
         let mut members = Vec::new();
         if with_members {

@@ -17,16 +17,16 @@ pub(in crate::group) struct ClassicMember {
     pub(in crate::group) client_host: String,
     pub(in crate::group) rebalance_timeout_ms: i32,
     pub(in crate::group) session_timeout_ms: i32,
-    /// In the member's order of preference.
+    /// The protocols that the member supports, in its order of preference.
     pub(in crate::group) protocols: Vec<JoinGroupRequestProtocol>,
     pub(in crate::group) assignment: Bytes,
-    /// A waiting JoinGroup request.
+    /// The member's JoinGroup request that is waiting for a response, if any.
     pub(in crate::group) pending_join: Option<Token>,
-    /// A waiting SyncGroup request.
+    /// The member's SyncGroup request that is waiting for a response, if any.
     pub(in crate::group) pending_sync: Option<Token>,
-    /// Whether it has not been part of a generation yet.
+    /// Whether the member has not been part of any generation yet.
     pub(in crate::group) is_new: bool,
-    /// Whether it has synced in this generation.
+    /// Whether the member has sent SyncGroup in the current generation.
     pub(in crate::group) has_synced: bool,
     pub(in crate::group) session_deadline: Monotonic,
 }
@@ -74,7 +74,7 @@ impl ClassicMember {
         }
     }
 
-    /// Returns its part of the group's record, with the metadata for the group's protocol.
+    /// Returns the member's entry in the group's metadata record, with its metadata for the group's selected protocol.
     pub(super) fn to_record(&self, id: &str, protocol: Option<&str>) -> MemberMetadata {
         MemberMetadata {
             member_id: id.to_owned(),
@@ -88,7 +88,7 @@ impl ClassicMember {
         }
     }
 
-    /// Takes over the timeouts and protocols of a request.
+    /// Updates the member's timeouts and protocols from a JoinGroup request.
     pub(in crate::group) fn update_from_join(&mut self, request: &JoinGroupRequest) {
         self.session_timeout_ms = request.session_timeout_ms;
         self.rebalance_timeout_ms =
@@ -104,7 +104,7 @@ impl ClassicMember {
         self.protocols.iter().find(|own| own.name == protocol).map(|own| &own.metadata)
     }
 
-    /// Returns the size of its metadata for all protocols, and of its assignment.
+    /// Returns the size in bytes of the member's assignment and of its metadata for all protocols.
     pub(in crate::group) fn payload_bytes(&self) -> usize {
         let metadata_bytes: usize = self.protocols.iter().map(|protocol| protocol.metadata.len()).sum();
         metadata_bytes + self.assignment.len()
@@ -117,7 +117,8 @@ impl ClassicMember {
     }
 }
 
-/// Copies the metadata, because the decoded bytes would keep the whole request in memory.
+/// Returns a deep copy of a protocol. The decoded metadata shares the request's buffer, and would otherwise keep the
+/// whole request in memory.
 fn copy_protocol(protocol: &JoinGroupRequestProtocol) -> JoinGroupRequestProtocol {
     JoinGroupRequestProtocol { name: protocol.name.clone(), metadata: Bytes::copy_from_slice(&protocol.metadata) }
 }

@@ -41,7 +41,7 @@ pub(super) enum ClassicState {
 }
 
 impl ClassicState {
-    /// Returns Kafka's name.
+    /// Returns the name that Kafka uses for this state.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -55,15 +55,16 @@ impl ClassicState {
 /// What a rebalance waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum RebalancePhase {
-    /// More members, because the group was empty. `remaining_ms` is how much longer this may be extended.
+    /// The first rebalance of an empty group waits for more members to join. `remaining_ms` is how much longer this
+    /// delay may be extended.
     Initial { remaining_ms: u64 },
-    /// Members that have not rejoined.
+    /// The rebalance waits for members that have not sent JoinGroup yet.
     Join,
-    /// Members that have not synced.
+    /// The rebalance waits for members that have not sent SyncGroup yet.
     Sync,
 }
 
-/// A classic group.
+/// A group that uses the classic rebalance protocol (JoinGroup and SyncGroup).
 #[derive(Debug)]
 pub(super) struct ClassicGroup {
     id: String,
@@ -74,12 +75,12 @@ pub(super) struct ClassicGroup {
     protocol: Option<String>,
     leader: Option<String>,
     members: BTreeMap<String, ClassicMember>,
-    /// Member ids by instance id.
+    /// The member id of each static member, by its group instance id.
     static_members: BTreeMap<String, String>,
     /// Member ids that were given out but have not joined yet, with their deadlines.
     pending_members: BTreeMap<String, Monotonic>,
     phase_deadline: Option<(Monotonic, RebalancePhase)>,
-    /// Whether a member joined during the initial delay.
+    /// Whether a new member joined during the initial rebalance delay.
     has_new_member: bool,
 }
 
@@ -201,14 +202,14 @@ impl ClassicGroup {
         self.protocol_type() == Some(CONSUMER)
     }
 
-    /// Returns when the group must be checked.
+    /// Returns the earliest time at which a member or the current rebalance phase times out.
     pub(super) fn deadline(&self) -> Option<Monotonic> {
         let members = self.members.values().filter_map(ClassicMember::deadline);
         let pending = self.pending_members.values().copied();
         members.chain(pending).chain(self.phase_deadline.map(|(at, _)| at)).min()
     }
 
-    /// Returns the topics that its consumers subscribe to, or `None` if they are unknown.
+    /// Returns the topics that the group's consumers subscribe to, or `None` if they are unknown.
     pub(super) fn subscribed_topics(&self) -> Option<BTreeSet<String>> {
         if !self.has_consumers() {
             return None;
@@ -415,7 +416,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns the record of the group.
+    /// Returns the `__consumer_offsets` record that stores the group's current generation and members.
     pub(super) fn record(&self) -> Change {
         Change::group(&self.id, Some(&self.value()))
     }

@@ -23,7 +23,8 @@ use crate::time::millis;
 pub(in crate::group) enum JoinOutcome {
     /// The member has joined, or must join again with the member id in this response.
     Answered(JoinGroupResponse),
-    /// The group is downgraded, and this member replaces the one with the id `replaced`.
+    /// The group is downgraded to the classic protocol, and the joining member replaces the static member with the id
+    /// `replaced`.
     Downgrades { replaced: String, member: Box<Member>, response: JoinGroupResponse },
 }
 
@@ -91,7 +92,8 @@ pub(in crate::group) fn join(
     Ok(JoinOutcome::Answered(join_response(id, member.epoch, request)))
 }
 
-/// Returns a member with what its JoinGroup says about it.
+/// Returns a copy of the member `before`, updated with the subscription, timeouts and client details of its JoinGroup
+/// request.
 fn member_after_join(before: &Member, join: &Join, subscription: embedded::ConsumerSubscription) -> Member {
     let request = &join.request;
     let mut member = before.clone();
@@ -202,8 +204,8 @@ impl ConsumerGroup {
         classic.all(|member| member.supported_protocols.iter().any(|supported| supported.name == protocol))
     }
 
-    /// Whether the next join would compute a new target, because the epoch has none yet or topics have changed. If there
-    /// are only classic members, nobody else triggers it.
+    /// Whether the next JoinGroup would compute a new target assignment, because the group epoch has none yet or the
+    /// topics have changed. In a group with only classic members, nothing else triggers that computation.
     fn wants_target(&self, soft: &ConsumerSoftState, at: Context<'_>) -> bool {
         let has_changed = self.epoch > self.assignment_epoch
             || !soft.is_hash_current && metadata_hash(self.subscribed_topics().iter(), at.image) != self.metadata_hash;
@@ -226,7 +228,7 @@ impl ConsumerGroup {
         if member.epoch == generation { Ok((member, classic)) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
-    /// Whether a partition of the member's target is still held by another member.
+    /// Whether a partition in the member's target assignment is still held by another member.
     fn waits_for_others(&self, id: &str, member: &Member) -> bool {
         for (topic, partitions) in self.target.get(id).into_iter().flatten() {
             for partition in partitions {

@@ -5,11 +5,12 @@ use highwater_protocol::message::OffsetCommitRequest;
 
 use super::{ConsumerGroup, Member};
 
-/// From this version on, a commit has a member epoch.
+/// The first version of OffsetCommit that carries a member epoch.
 const MEMBER_EPOCH_VERSION: i16 = 9;
 
 impl ConsumerGroup {
-    /// Checks a commit. An older epoch is accepted for partitions that the member has had since then.
+    /// Checks the member id and epoch of an OffsetCommit request. An older epoch is accepted if the member has owned
+    /// all the request's partitions since that epoch.
     pub(in crate::group) fn check_commit(&self, request: &OffsetCommitRequest, version: i16) -> Result<(), ErrorCode> {
         let epoch = request.generation_id_or_member_epoch;
         if epoch < 0 && self.is_empty() {
@@ -37,7 +38,7 @@ impl ConsumerGroup {
         Ok(())
     }
 
-    /// Checks a fetch. A fetch without a member is always accepted.
+    /// Checks the member id and epoch of an OffsetFetch request. A request with neither is always accepted.
     pub(in crate::group) fn check_fetch(&self, member: Option<&str>, epoch: i32) -> Result<(), ErrorCode> {
         if member.is_none() && epoch < 0 {
             return Ok(());

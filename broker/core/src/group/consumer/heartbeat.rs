@@ -17,7 +17,7 @@ use crate::group::Context;
 use crate::record::Change;
 use crate::time::millis;
 
-/// From this version on, members generate their ids themselves.
+/// The first version of ConsumerGroupHeartbeat in which members generate their own ids.
 const CLIENT_MEMBER_ID_VERSION: i16 = 1;
 
 /// A well-formed heartbeat, with what the broker knows about its client.
@@ -27,7 +27,7 @@ pub struct ConsumerHeartbeat {
     client_host: String,
     /// The member id to use if the request has none.
     new_member_id: String,
-    /// The client, if there are topics that it may not see.
+    /// The client's identity for ACL checks. It is set only if there are topics that the client may not describe.
     pub viewer: Option<Viewer>,
 }
 
@@ -45,7 +45,8 @@ impl ConsumerHeartbeat {
         }
     }
 
-    /// Returns a member with what this heartbeat says about it. A field that the request leaves out stays as it is.
+    /// Returns a copy of the member `before`, updated from this heartbeat. Fields that the request omits keep their
+    /// values.
     fn applied_to(&self, before: &Member) -> Member {
         let request = &self.request;
         let mut member = before.clone();
@@ -75,7 +76,7 @@ impl ConsumerHeartbeat {
     }
 }
 
-/// Returns the response for a rejection.
+/// Returns the ConsumerGroupHeartbeat response that reports an error.
 pub(in crate::group) fn rejection_response(rejection: GroupError) -> ConsumerGroupHeartbeatResponse {
     ConsumerGroupHeartbeatResponse {
         error_code: rejection.code.number(),
@@ -118,7 +119,7 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
     }
 }
 
-/// Whether a text has nothing but spaces and ASCII control characters below them.
+/// Whether a string contains only spaces and ASCII control characters below U+0020.
 pub(in crate::group) fn is_blank(text: &str) -> bool {
     text.chars().all(|character| character <= ' ')
 }
@@ -145,20 +146,20 @@ pub(super) struct MemberUpdate<'a> {
     pub(super) before: Member,
     /// The member with the request's changes.
     pub(super) member: Member,
-    /// The static member that it replaces.
+    /// The id of the static member that this member replaces.
     pub(super) replaces: Option<String>,
-    /// The partitions that it owns, if the request lists them.
+    /// The partitions that the member owns, if the request lists them.
     pub(super) owned: Option<&'a [OwnedPartitions]>,
 }
 
-/// What follows from the recorded changes of a member.
+/// The result of recording a member's changes, which the assignment and reconciliation steps need.
 struct RecordedUpdate {
     group_epoch: i32,
     /// Whether the member's subscription has changed.
     has_resubscribed: bool,
 }
 
-/// Handles the heartbeat of a member that joins or stays.
+/// Handles the heartbeat of a member that joins the group or remains in it.
 pub(in crate::group) fn heartbeat(
     group: &ConsumerGroup,
     soft: &mut ConsumerSoftState,
@@ -268,8 +269,8 @@ impl ConsumerGroup {
         Ok(member)
     }
 
-    /// Records a member's changes. If necessary, starts a new group epoch and computes a new target. Then moves the member
-    /// towards its target.
+    /// Records a member's changes. If necessary, starts a new group epoch and computes a new target assignment. Then
+    /// reconciles the member with that assignment.
     pub(super) fn update_member(
         &self,
         soft: &mut ConsumerSoftState,
@@ -404,7 +405,7 @@ impl ConsumerGroup {
 }
 
 impl Member {
-    /// Returns the member for a rejoin under another id, with epoch 0.
+    /// Returns a copy of this member with its epochs reset to 0, for a rejoin under another member id.
     pub(super) fn rejoining(&self) -> Self {
         Self { epoch: 0, previous_epoch: 0, ..self.clone() }
     }

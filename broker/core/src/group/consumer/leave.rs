@@ -11,7 +11,7 @@ use crate::record::Change;
 
 /// The result of a heartbeat with which a member leaves.
 pub(in crate::group) enum LeaveOutcome {
-    /// A static member that will come back. It keeps its partitions.
+    /// A static member leaves temporarily, and keeps its partitions until it returns.
     Temporary(ConsumerGroupHeartbeatResponse),
     /// The member with this id is to be removed.
     Permanent(String, ConsumerGroupHeartbeatResponse),
@@ -82,7 +82,7 @@ pub(in crate::group) fn fence(
 }
 
 impl Member {
-    /// Returns the member as it is recorded while it is away.
+    /// Returns the state to record for a static member that has left temporarily. It keeps its assigned partitions.
     fn away(&self) -> Self {
         let mut away = Self { epoch: member::STATIC_LEAVE_EPOCH, revoking: Owned::new(), ..self.clone() };
         for since in away.assigned.values_mut().flat_map(BTreeMap::values_mut) {

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use crate::time::millis;
 
-/// Partitions by topic. There are no topics without partitions.
+/// Sets of partition numbers by topic id. No set is empty.
 pub(in crate::group) type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 /// Partitions by topic, each with the epoch in which the member got it.
 pub(in crate::group) type Owned = BTreeMap<Uuid, BTreeMap<i32, i32>>;
@@ -22,7 +22,7 @@ pub(super) const LEAVE_EPOCH: i32 = -1;
 /// The epoch of a static member that has left temporarily.
 pub(super) const STATIC_LEAVE_EPOCH: i32 = -2;
 
-/// How far a member has come towards its target.
+/// How far a member has been reconciled with its target assignment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::group) enum MemberState {
     /// The member has all partitions that its epoch assigns to it.
@@ -32,16 +32,16 @@ pub(in crate::group) enum MemberState {
     Unrevoked,
     /// The member waits for partitions that other members must release.
     Unreleased,
-    /// A state of a newer release.
+    /// The record has a state that only a newer release knows.
     Unknown,
 }
 
-/// The member.
+/// A member of a consumer group (KIP-848).
 #[derive(Clone, PartialEq, Debug)]
 pub(in crate::group) struct Member {
-    /// The epoch that it has reached.
+    /// The member's current epoch.
     pub(in crate::group) epoch: i32,
-    /// The epoch before, which the member may still send if a response was lost.
+    /// The member's previous epoch, which it may still send if a response was lost.
     pub(in crate::group) previous_epoch: i32,
     pub(in crate::group) state: MemberState,
     pub(in crate::group) instance_id: Option<String>,
@@ -50,12 +50,12 @@ pub(in crate::group) struct Member {
     pub(in crate::group) client_host: String,
     pub(in crate::group) rebalance_timeout_ms: i32,
     pub(in crate::group) topics: BTreeSet<String>,
-    /// The regular expression that it subscribes to, or an empty text.
+    /// The regular expression that the member subscribes to, or an empty string.
     pub(in crate::group) regex: String,
-    /// The assignor that it prefers.
+    /// The server-side assignor that the member prefers.
     pub(in crate::group) assignor: Option<String>,
     pub(in crate::group) assigned: Owned,
-    /// Partitions that it must revoke, and may still have.
+    /// The partitions that the member must revoke, and may still own.
     pub(in crate::group) revoking: Owned,
     /// The protocols of a member that uses the classic protocol.
     pub(in crate::group) classic: Option<ClassicMemberMetadata>,
@@ -112,23 +112,23 @@ impl Member {
         now.after_ms(self.classic.as_ref().map_or(0, |classic| millis(classic.session_timeout_ms)))
     }
 
-    /// Whether it has everything that the target of this epoch assigns to it.
+    /// Whether the member is stable in `epoch`, and so owns all partitions of that epoch's target assignment.
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
     }
 
-    /// Returns all partitions that no other member may have.
+    /// Returns the partitions that the member is assigned or is still revoking. No other member may get them.
     pub(super) fn held(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let all = self.assigned.iter().chain(&self.revoking);
         all.flat_map(|(topic, partitions)| partitions.keys().map(move |partition| (*topic, *partition)))
     }
 
-    /// Returns the epoch in which the member got a partition, if it has it.
+    /// Returns the epoch in which a partition was assigned to the member, or `None` if the member does not own it.
     pub(in crate::group) fn assigned_in_epoch(&self, topic: Uuid, partition: i32) -> Option<i32> {
         [&self.assigned, &self.revoking].into_iter().find_map(|owned| owned.get(&topic)?.get(&partition).copied())
     }
 
-    /// Moves on to an epoch, and remembers the last one.
+    /// Sets the member's epoch, and keeps the old value as its previous epoch.
     pub(super) fn advance_to(&mut self, epoch: i32) {
         self.previous_epoch = std::mem::replace(&mut self.epoch, epoch);
     }
@@ -178,7 +178,8 @@ impl Member {
     }
 }
 
-/// Reads the partitions of a record. Records without epochs use the member's.
+/// Converts the partitions in a stored record to a map with the epoch in which each was assigned. If the record has no
+/// such epochs, `member_epoch` is used.
 fn owned(record: &[TopicPartitions], member_epoch: i32) -> Owned {
     let mut owned = Owned::new();
     for topic in record {

@@ -49,9 +49,10 @@ pub(super) use self::soft_state::ConsumerSoftState;
 use crate::controller::image::Image;
 use crate::record::Change;
 
-/// The epoch of a group whose records have none, as in Kafka.
+/// The group epoch to assume if a group's records contain none, as in Kafka.
 pub(super) const FIRST_EPOCH: i32 = 1;
-/// Length limit of an error message. It may contain text from a client, which can be as long as a string of the protocol.
+/// Length limit of an error message. A message may quote text from a client, which can be as long as the protocol's
+/// longest string.
 const MESSAGE_BYTES: usize = 1024;
 
 /// Why a request is rejected.
@@ -80,7 +81,7 @@ pub(super) enum ConsumerState {
     Stable,
 }
 
-/// The topics that match a regular expression.
+/// The topics that match the regular expression of a subscription.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct ResolvedRegex {
     pub(super) topics: BTreeSet<String>,
@@ -92,13 +93,13 @@ pub(super) struct ResolvedRegex {
 #[derive(Clone, Debug)]
 pub(super) struct ConsumerGroup {
     pub(super) id: String,
-    /// Increases whenever the subscribed topics change.
+    /// The group epoch. It increases whenever the subscribed topics change.
     pub(super) epoch: i32,
-    /// Hash of the subscribed topics, as of this epoch.
+    /// Hash of the subscribed topics' metadata, as of the current group epoch.
     pub(super) metadata_hash: i64,
     /// The epoch of the target assignment.
     pub(super) assignment_epoch: i32,
-    /// When the target was computed, or the last member left; 0 if that is unknown.
+    /// When the target assignment was computed or the last member left, in ms since 1970; 0 if that is unknown.
     pub(super) assignment_timestamp: i64,
     pub(super) members: BTreeMap<String, Member>,
     pub(super) target: BTreeMap<String, Partitions>,
@@ -126,7 +127,8 @@ impl ConsumerGroup {
         }
     }
 
-    /// Returns the replacement for a classic group of this generation. Its members already have their targets.
+    /// Returns the consumer group that replaces a classic group of this generation. Each member comes with its target
+    /// assignment.
     pub(super) fn upgraded(id: &str, generation: i32, members: BTreeMap<String, (Member, Partitions)>) -> Self {
         let mut group = Self::new(id);
         group.epoch = generation;
@@ -138,7 +140,8 @@ impl ConsumerGroup {
         group
     }
 
-    /// Notes that the assignment is complete for the topics as they are now.
+    /// Recomputes the hash of the subscribed topics, which marks the assignment as up to date with the topics in
+    /// `image`.
     pub(super) fn update_metadata_hash(&mut self, image: &Image) {
         self.metadata_hash = metadata_hash(self.subscribed_topics().iter(), image);
     }
@@ -362,7 +365,7 @@ impl ConsumerGroup {
         self.members.insert(id, member);
     }
 
-    /// Returns the records that lead to this state.
+    /// Returns the records from which the group's current state can be rebuilt.
     pub(super) fn records(&self) -> Vec<Change> {
         let group = ConsumerRecords(&self.id);
         let mut changes = vec![group.metadata(Some((self.epoch, self.metadata_hash)))];
@@ -388,7 +391,7 @@ impl ConsumerGroup {
 }
 
 impl ConsumerState {
-    /// Returns Kafka's name.
+    /// Returns the name that Kafka uses for this state.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -399,7 +402,8 @@ impl ConsumerState {
     }
 }
 
-/// Adds the names of the topics, and leaves out those that do not exist.
+/// Converts partitions to an assignment for ConsumerGroupDescribe, with topic names. Topics that no longer exist are
+/// omitted.
 fn describe_partitions(partitions: &Partitions, image: &Image) -> Assignment {
     let mut topic_partitions = Vec::new();
     for (topic_id, partitions) in partitions {

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
 
-/// Matches no byte of a topic name. Each class contains it, so that none is empty.
+/// A pattern for a byte that no topic name contains. It is added to every character class, so that no translated class
+/// is empty.
 const NO_BYTE: &str = "\\xFF";
-/// Limit of a repetition count.
+/// The largest count that a repetition such as `{2,5}` may have.
 const MAX_REPETITIONS: u32 = 1000;
 /// Limit of different Unicode classes in one expression, because each takes a while to look up.
 const MAX_PROPERTIES: usize = 20;
@@ -20,7 +21,8 @@ const POSIX_CLASSES: [&str; 14] = [
     "xdigit",
 ];
 
-/// Returns an expression for matching bytes, without Unicode support, or an error message.
+/// Translates an RE2 pattern into a regular expression that matches bytes and needs no Unicode support. Returns an
+/// error message if the pattern is invalid.
 pub(super) fn translate(pattern: &str) -> Result<String, String> {
     let mut translator = Translator { rest: pattern, out: String::new(), properties: BTreeMap::new() };
     let mut is_repeated = false;
@@ -63,7 +65,8 @@ struct Translator<'a> {
 }
 
 impl<'a> Translator<'a> {
-    /// Copies this many bytes, which mean the same in both syntaxes.
+    /// Copies the next `bytes` bytes of the pattern unchanged, because they mean the same in RE2's syntax and in the
+    /// output syntax.
     fn copy(&mut self, bytes: usize) {
         let (same, rest) = self.rest.split_at(bytes);
         self.out.push_str(same);

@@ -10,17 +10,17 @@ use uuid::Uuid;
 use super::GroupError;
 use super::member::{Member, MemberState, Owned, Partitions};
 
-/// The target of a member, and what may delay it.
+/// The input for reconciling one member: its target assignment, and the state that may delay reaching it.
 pub(super) struct MemberGoal<'a> {
-    /// The epoch of the target.
+    /// The epoch of the target assignment.
     pub(super) epoch: i32,
-    /// The member's part of the target.
+    /// The member's partitions in the target assignment.
     pub(super) target: &'a Partitions,
-    /// The existing topics that it subscribes to.
+    /// The existing topics that the member subscribes to.
     pub(super) subscribed: BTreeSet<Uuid>,
-    /// Whether it has just changed its subscription.
+    /// Whether the member has just changed its subscription.
     pub(super) has_resubscribed: bool,
-    /// Whether a member holds a partition.
+    /// Returns whether any member of the group holds a partition, given its topic id and number.
     pub(super) is_held: &'a dyn Fn(Uuid, i32) -> bool,
     /// The partitions that the member owns, if the request lists them.
     pub(super) owned: Option<&'a [TopicPartitions]>,
@@ -28,7 +28,7 @@ pub(super) struct MemberGoal<'a> {
     pub(super) deleted: &'a BTreeSet<Uuid>,
 }
 
-/// Returns the member after its next step, or unchanged.
+/// Returns the member after one reconciliation step towards its target assignment, or unchanged if no step is possible.
 pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member, GroupError> {
     Ok(match member.state {
         MemberState::Stable if member.epoch != goal.epoch => next_step(member, member.epoch, goal),
@@ -46,7 +46,8 @@ pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member
 }
 
 impl MemberGoal<'_> {
-    /// Returns the member's target in a topic. It is empty if the member no longer subscribes to the topic.
+    /// Returns the member's target partitions in a topic. The set is empty if the member no longer subscribes to the
+    /// topic.
     fn target_in(&self, topic: Uuid) -> &BTreeSet<i32> {
         static NONE: BTreeSet<i32> = BTreeSet::new();
         if !self.subscribed.contains(&topic) {
@@ -74,7 +75,9 @@ impl MemberGoal<'_> {
     }
 }
 
-/// Revokes what is not in the target, while the member stays in `epoch`. Or else gives it the free part of its target.
+/// Returns the member after one reconciliation step. If it owns partitions outside its target assignment, it must
+/// revoke them first and stays in `epoch`. Otherwise it moves to the target epoch, and gets the target partitions that
+/// no other member holds.
 fn next_step(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
     let mut kept = Owned::new();
     let mut revoked = Owned::new();

@@ -68,21 +68,21 @@ impl ConsumerRecord {
 pub(super) struct ConsumerRecords<'a>(pub(super) &'a str);
 
 impl ConsumerRecords<'_> {
-    /// The group's epoch and metadata hash.
+    /// Builds the record with the group's epoch and metadata hash.
     pub(super) fn metadata(&self, value: Option<(i32, i64)>) -> Change {
         let key = ConsumerGroupMetadataKey { group_id: self.0.to_owned() };
         let value = value.map(|(epoch, metadata_hash)| ConsumerGroupMetadataValue { epoch, metadata_hash });
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// A member's description and subscription.
+    /// Builds the record with a member's description and subscription.
     pub(super) fn member(&self, id: &str, member: Option<&Member>) -> Change {
         let key = ConsumerGroupMemberMetadataKey { group_id: self.0.to_owned(), member_id: id.to_owned() };
         let value = member.map(Member::metadata);
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// The epoch of the target assignment, and when it was computed.
+    /// Builds the record with the epoch of the target assignment and the time at which it was computed.
     pub(super) fn target(&self, value: Option<(i32, i64)>) -> Change {
         let key = ConsumerGroupTargetAssignmentMetadataKey { group_id: self.0.to_owned() };
         let value = value.map(|(assignment_epoch, assignment_timestamp)| ConsumerGroupTargetAssignmentMetadataValue {
@@ -92,7 +92,7 @@ impl ConsumerRecords<'_> {
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// A member's part of the target assignment.
+    /// Builds the record with a member's partitions in the target assignment.
     pub(super) fn target_member(&self, id: &str, target: Option<&Partitions>) -> Change {
         let key = ConsumerGroupTargetAssignmentMemberKey { group_id: self.0.to_owned(), member_id: id.to_owned() };
         let value = target.map(|target| {
@@ -105,14 +105,14 @@ impl ConsumerRecords<'_> {
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// A member's epoch and partitions.
+    /// Builds the record with a member's current epoch and partitions.
     pub(super) fn assignment(&self, id: &str, member: Option<&Member>) -> Change {
         let key = ConsumerGroupCurrentMemberAssignmentKey { group_id: self.0.to_owned(), member_id: id.to_owned() };
         let value = member.map(Member::assignment);
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// The topics that match a regular expression.
+    /// Builds the record with the topics that match a regular expression.
     pub(super) fn regex(&self, regex: &str, resolved: Option<&ResolvedRegex>) -> Change {
         let key =
             ConsumerGroupRegularExpressionKey { group_id: self.0.to_owned(), regular_expression: regex.to_owned() };
@@ -124,7 +124,7 @@ impl ConsumerRecords<'_> {
         Change::new(&key, value.as_ref().map(|value| (value, VERSION)))
     }
 
-    /// Tombstones for all records of a member.
+    /// Appends tombstones for all records of a member to `out`.
     pub(super) fn remove_member(&self, id: &str, out: &mut Vec<Change>) {
         out.extend([self.assignment(id, None), self.target_member(id, None), self.member(id, None)]);
     }

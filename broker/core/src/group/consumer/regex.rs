@@ -17,15 +17,16 @@ use crate::controller::security::acls::Viewer;
 use crate::group::Context;
 use crate::record::Change;
 
-/// Size limit of an expression's automaton.
+/// Size limit of the automaton that a subscription's regular expression is compiled to.
 const AUTOMATON_BYTES: usize = 1 << 20;
-/// Limit of different expressions per group, because each is matched against all topic names.
+/// Maximum number of distinct regular expressions per group. Each of them is matched against all topic names.
 const MAX_REGEXES: usize = 100;
-/// Expressions that are matched in one step, so that other requests are not held up.
+/// Maximum number of regular expressions that are matched against the topics in one step, so that other requests are
+/// not delayed.
 const REGEXES_PER_STEP: usize = 10;
-/// Shortest time between two matches of a group's expressions.
+/// Shortest interval at which a group's regular expressions are matched against the topics again.
 const MIN_REFRESH_MS: i64 = 10_000;
-/// Longest time between two matches of a group's expressions.
+/// Longest interval at which a group's regular expressions are matched against the topics again.
 const MAX_REFRESH_MS: i64 = 600_000;
 
 /// Whether a member has changed its regular expression.
@@ -53,8 +54,8 @@ pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Memb
     Ok(RegexChange::Unresolved)
 }
 
-/// Rejects an expression that exceeds the group's limit. The member's old expression does not count if no other member uses
-/// it.
+/// Rejects a new regular expression if the group already has the maximum number of them. The member's old expression
+/// does not count if no other member uses it.
 fn check_regex_count(group: &ConsumerGroup, before: &Member) -> Result<(), GroupError> {
     let freed = usize::from(group.regex_subscriber_count(&before.regex) == 1);
     if group.regex_subscribers.len() - freed < MAX_REGEXES {
@@ -68,7 +69,8 @@ fn check_regex_count(group: &ConsumerGroup, before: &Member) -> Result<(), Group
     Err(GroupError::new(ErrorCode::InvalidRegularExpression, message))
 }
 
-/// Deletes the result of an expression that no member uses any more, and schedules matching if it is necessary.
+/// Deletes the stored matches of a regular expression that no member uses any more, and schedules matching against the
+/// topics if necessary.
 pub(super) fn note_change(
     group: &ConsumerGroup,
     soft: &mut ConsumerSoftState,
@@ -146,8 +148,8 @@ pub(in crate::group) fn resolve(
     }
 }
 
-/// Whether a member's target has a topic that the member does not subscribe to. The member gave it up when it changed its
-/// expression, but no other member has got it yet.
+/// Whether a member's target assignment has a topic that the member does not subscribe to. This happens when the member
+/// has changed its regular expression, and the topic's partitions have not been assigned to another member yet.
 fn has_unsubscribed_targets(group: &ConsumerGroup, matched: &BTreeMap<&str, BTreeSet<String>>, image: &Image) -> bool {
     group.members.iter().any(|(id, member)| {
         let Some(matched) = matched.get(member.regex.as_str()) else { return false };

@@ -11,19 +11,20 @@ use crate::controller::security::acls::Viewer;
 use crate::group::Context;
 use crate::time::millis;
 
-/// Soft state of a consumer group.
+/// The state of a consumer group that only the leader has and that is not replicated, such as the members' timeouts.
 #[derive(Debug, Default)]
 pub(in crate::group) struct ConsumerSoftState {
     members: BTreeMap<String, MemberDeadlines>,
-    /// The members that may not see every topic.
+    /// The client identity of each member that ACLs prevent from describing some topics, by member id.
     viewers: BTreeMap<String, Viewer>,
     /// Whether the group's metadata hash is up to date with the topics.
     pub(in crate::group) is_hash_current: bool,
-    /// When to match the regular expressions.
+    /// When to match the group's regular expressions against the topics next.
     pub(in crate::group) match_regexes_at: Option<Monotonic>,
-    /// Expressions that are still to be matched.
+    /// The regular expressions that still have to be matched against the topics.
     pub(in crate::group) unmatched_regexes: BTreeSet<String>,
-    /// Whether no topic was created since the last match, and no rights changed.
+    /// Whether the last match of the regular expressions is still complete: no topic was created and no permissions
+    /// changed since.
     pub(in crate::group) has_matched_all: bool,
     /// Topics that were deleted, as this leader has seen, while members held partitions of them. It is not enough that the
     /// image lacks a topic: a new leader may not have learned of its creation yet.
@@ -34,11 +35,11 @@ pub(in crate::group) struct ConsumerSoftState {
 #[derive(Debug, Default)]
 struct MemberDeadlines {
     session: Option<Monotonic>,
-    /// For revoking partitions, with the epoch in which the member was told to.
+    /// The deadline for revoking partitions, and the epoch in which the member was asked to revoke them.
     revoke: Option<(Monotonic, i32)>,
-    /// For rejoining (classic protocol).
+    /// The deadline by which a classic member must send JoinGroup.
     join: Option<Monotonic>,
-    /// For syncing (classic protocol).
+    /// The deadline by which a classic member must send SyncGroup.
     sync: Option<Monotonic>,
 }
 
@@ -76,7 +77,8 @@ impl ConsumerSoftState {
         }
     }
 
-    /// Returns the clients that may not see every topic, among the members with a regular expression.
+    /// Returns the client identities of the members that subscribe with `regex` and that ACLs prevent from describing
+    /// some topics.
     pub(super) fn viewers_of(&self, group: &ConsumerGroup, regex: &str) -> BTreeSet<&Viewer> {
         let mut viewers = BTreeSet::new();
         for (id, viewer) in &self.viewers {
@@ -133,7 +135,8 @@ impl ConsumerSoftState {
         members.chain(self.match_regexes_at).min()
     }
 
-    /// Returns the earliest deadline of a member or of the group as a whole.
+    /// Returns the earliest deadline of the member `id`, or the time for matching the group's regular expressions if
+    /// that is earlier.
     pub(in crate::group) fn member_deadline(&self, id: &str) -> Option<Monotonic> {
         self.members.get(id).and_then(MemberDeadlines::first).into_iter().chain(self.match_regexes_at).min()
     }

@@ -14,7 +14,7 @@ use crate::record::Change;
 /// The members of a group, with the changes of the current request.
 pub(super) struct Membership<'a> {
     members: BTreeMap<&'a str, &'a Member>,
-    /// The member that takes over another's target, and the other one.
+    /// The id of a returning static member, and the id of the member whose target assignment it takes over.
     former: Option<(&'a str, &'a str)>,
 }
 
@@ -87,7 +87,8 @@ pub(super) fn compute(
 }
 
 impl ConsumerGroup {
-    /// Whether enough time has passed since the last target. As in Kafka, this combines several changes into one target.
+    /// Whether `interval_ms` has passed since the last target assignment was computed. As in Kafka, this interval
+    /// combines several changes into one assignment.
     pub(super) fn may_assign(&self, wall: i64, interval_ms: i64) -> bool {
         let wait = self.assignment_timestamp..self.assignment_timestamp.saturating_add(interval_ms);
         self.is_empty() || self.assignment_timestamp == 0 || !wait.contains(&wall)

@@ -30,9 +30,9 @@ use crate::machine::LeaderContext;
 use crate::queue::{Origin, QueueId, StoredQueue, shorten};
 use crate::record::Change;
 
-/// The start offset of a queue that has not begun.
+/// The start offset that is reported for a queue whose starting position has not been chosen yet.
 const NOT_BEGUN: i64 = -1;
-/// The size of a reset's log entry is divided by this to get the space for failed records.
+/// An offset reset may use one part in this many of the maximum batch size for the queues' failed records.
 const FAILED_PARTS: usize = 4;
 
 impl GroupMachine {
@@ -56,7 +56,7 @@ impl GroupMachine {
         }
     }
 
-    /// Returns who has created each of the share groups that exist.
+    /// Returns the kind of client that created each share group in `ids`. Ids without a share group are omitted.
     pub(in crate::group) fn origins(&self, ids: Vec<String>) -> BTreeMap<String, Origin> {
         let mut origins = BTreeMap::new();
         for id in ids {
@@ -95,7 +95,7 @@ impl GroupMachine {
         reports
     }
 
-    /// Deletes a share group that nobody uses.
+    /// Deletes a share group, or returns `NON_EMPTY_GROUP` if it still has members or a subscription.
     pub(in crate::group) fn delete_share_group(&mut self, id: &str, image: &Image, out: &mut Decision) -> ErrorCode {
         let is_unused = match self.share_group(id) {
             Ok(Some(group)) if group.has_subscription() => group.is_left_behind(id, image),
@@ -111,7 +111,8 @@ impl GroupMachine {
         ErrorCode::None
     }
 
-    /// Writes the tombstone of a group without members, which turns its queues into leftovers.
+    /// Writes the tombstone of a share group without members. This makes the records of its queues obsolete; a later
+    /// sweep deletes them.
     pub(super) fn remove_share_group(&self, id: &str, out: &mut Decision) {
         let queues = self.queues_of(id);
         out.changes.push(Change::share_group(id, None));
@@ -223,7 +224,7 @@ impl GroupMachine {
         Ok(())
     }
 
-    /// DeleteShareGroupOffsets: makes a group forget topics.
+    /// DeleteShareGroupOffsets: deletes a share group's queues in the requested topics.
     pub(in crate::group) fn delete_queues(
         &mut self,
         request: &DeleteShareGroupOffsetsRequest,

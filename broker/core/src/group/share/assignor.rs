@@ -19,14 +19,14 @@ use crate::group::consumer::Partitions;
 
 /// A member, as the assignor sees it.
 pub(super) struct ShareSubscriber {
-    /// The topics that it subscribes to, with their numbers of partitions.
+    /// The topics that the member subscribes to, each with its number of partitions.
     pub(super) topics: BTreeMap<Uuid, i32>,
-    /// The partitions that it should keep, if it can.
+    /// The member's current partitions, which it keeps if possible.
     pub(super) assigned: Partitions,
 }
 
-/// Returns the partitions of each member, in the same order. If the members' subscriptions differ, each topic is
-/// distributed on its own.
+/// Computes a share group's assignment, and returns the partitions of each member in the order of `members`. If the
+/// members' subscriptions differ, each topic is distributed on its own.
 pub(super) fn assign(members: &[ShareSubscriber]) -> Vec<Partitions> {
     let mut target = vec![Partitions::new(); members.len()];
     let Some(first) = members.first() else { return target };

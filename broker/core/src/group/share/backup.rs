@@ -14,13 +14,15 @@ use crate::machine::LeaderContext;
 use crate::queue::{DelayedRecord, Fence, Origin, QueueId, StoredQueue, shorten};
 use crate::record::Change;
 
-/// A whole queue has to fit into one entry when it comes back.
+/// Size limit for the complete state of one queue in a backup. The state has to fit into one log entry when it is
+/// restored.
 const SAVED_QUEUE_BYTES: usize = 64 * 1024;
 /// Byte limit for the failed records of one group in a backup. They have to fit into one entry when restored.
 const SAVED_FAILED_BYTES: usize = 512 * 1024;
 
 impl GroupMachine {
-    /// Returns nothing if the group is no share group, or that of a deleted subscription.
+    /// Returns a share group's offsets for a backup. Returns `None` if `id` is not a share group, or belongs to a
+    /// deleted subscription.
     pub(in crate::group) fn back_up_queues(&self, id: &str, image: &Image) -> Option<SavedGroup> {
         let group = self.share_group(id).ok()?.filter(|group| !group.is_left_behind(id, image))?;
         let queues = self.queues_of(id);
@@ -58,7 +60,8 @@ impl GroupMachine {
         }
     }
 
-    /// Gives queues a new generation, as a reset does. Members may stay: they have no positions of their own.
+    /// Sets a share group's queues to the saved offsets in a new generation, as an offset reset does. Members may stay
+    /// in the group, because they keep no positions of their own.
     pub(in crate::group) fn restore_queues(
         &mut self,
         saved: &SavedGroup,
@@ -112,7 +115,8 @@ impl GroupMachine {
         Restored::Done
     }
 
-    /// Sets the queues that differ from earlier copies, unless a leader has loaded them or an operator has reset them.
+    /// Copies a share group's offsets from a mirror's source. It sets only queues whose offsets have changed since the
+    /// last copy, and skips those that a partition leader has loaded or an operator has reset.
     pub(in crate::group) fn copy_queues(
         &mut self,
         mut source: SavedGroup,
@@ -150,7 +154,8 @@ impl GroupMachine {
     }
 }
 
-/// Delayed records count, whenever they are due. Records that wait for their dead letters are among the unfinished ranges.
+/// Returns the first unfinished offset of a queue. Delayed records count as unfinished whenever they are due, and so do
+/// records whose dead letters are not written yet.
 pub(super) fn first_unfinished(queues: GroupQueues<'_>, partition: PartitionId) -> i64 {
     let start = queues.state(partition).start();
     let delayed = queues.delayed(partition).and_then(|delayed| delayed.keys().next());

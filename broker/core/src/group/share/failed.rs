@@ -8,11 +8,13 @@ use crate::controller::subscriptions::{Exhausted, Subscription};
 use crate::group::{GroupMachine, ReportedFailures};
 use crate::queue::{FailedRange, shorten};
 
-/// The reason of a record that a subscription does not give up.
+/// The failure reason that is reported for a record that has no attempts left, but that its subscription keeps
+/// retrying.
 const BLOCKING: &str = "no attempts left: the subscription is blocked, and keeps retrying";
 
 impl GroupMachine {
-    /// Returns the queues of a group that have failed records. Their ranges are shortened to `max_bytes` in all.
+    /// Returns the failed records of each queue of a group. Older ranges are merged so that all queues together fit
+    /// into `max_bytes`.
     pub(in crate::group) fn report_failures(&self, id: &str, max_bytes: usize, image: &Image) -> Vec<ReportedFailures> {
         let queues = self.queues_of(id);
         let bytes_each = queues.bytes_per_failed_queue(max_bytes);
@@ -40,7 +42,8 @@ impl GroupMachine {
         reports
     }
 
-    /// Returns the queues of all groups that keep failed records, with one range for each.
+    /// Returns a summary of each queue that has failed records, in all groups. Each queue's failed records are merged
+    /// into one range.
     pub(in crate::group) fn summarize_failures(&self, image: &Image) -> Vec<ReportedFailures> {
         let ids = self.queues.ids().filter(|id| self.queues_of(id).failed_queues() > 0);
         ids.flat_map(|id| self.report_failures(id, 0, image)).collect()

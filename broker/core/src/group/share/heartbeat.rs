@@ -22,9 +22,9 @@ use crate::record::Change;
 
 /// The epoch with which a member leaves.
 const LEAVE_EPOCH: i32 = -1;
-/// Most characters of a member id. A UUID with hyphens has as many.
+/// Maximum number of characters in a member id, which is the length of a UUID with hyphens.
 const MAX_MEMBER_ID_CHARS: usize = 36;
-/// Most bytes in the topic names of one member.
+/// Size limit for all topic names in one member's subscription.
 const MAX_SUBSCRIPTION_BYTES: usize = 1024 * 1024;
 
 /// A well-formed heartbeat, with what the broker knows about its client.
@@ -55,7 +55,7 @@ impl ShareHeartbeat {
         Ok(Self { request, client_id, client_host })
     }
 
-    /// Returns a member with what this heartbeat says about it.
+    /// Returns the member's state after this heartbeat. `before` is `None` for a new member.
     fn applied_to(&self, before: Option<&ShareMemberValue>) -> ShareMemberValue {
         let mut member = before.cloned().unwrap_or_else(|| ShareMemberValue { rack_id: None, ..Default::default() });
         member.rack_id = self.request.rack_id.clone().or(member.rack_id);
@@ -191,8 +191,8 @@ impl GroupMachine {
     }
 }
 
-/// Returns the group and the member after the heartbeat of a member that joins or stays. Records the topics that are new
-/// to the group.
+/// Returns the group and the member after the heartbeat of a member that joins the group or remains in it. Writes a
+/// record for each topic that is new to the group.
 fn stay(
     heartbeat: &ShareHeartbeat,
     group: &ShareGroup,
@@ -256,7 +256,8 @@ impl<'a> Update<'a> {
         self.members.values().flat_map(|member| &member.subscribed_topic_names).collect()
     }
 
-    /// Computes a target if this leader has none, or if the group has changed and the assignment interval is over.
+    /// Computes a target assignment if this leader has none, or if the group has changed and the assignment interval
+    /// has passed.
     fn assign_if_due(&mut self, soft: &mut ShareSoftState, at: Context<'_>) {
         let last = self.value.assignment_timestamp;
         let interval_ms = at.share(self.id).assignment_interval_ms;

@@ -45,14 +45,14 @@ pub(super) struct ShareGroup {
     pub(super) members: BTreeMap<String, ShareMemberValue>,
 }
 
-/// What only the leader knows of a share group with members.
+/// The state of a share group with members that only the leader has and that is not replicated.
 #[derive(Default)]
 pub(super) struct ShareSoftState {
     /// When the session of each member ends.
     sessions: BTreeMap<String, Monotonic>,
     /// The partitions that each member gets with its next heartbeat. A new leader computes them again.
     target: Option<BTreeMap<String, Partitions>>,
-    /// Whether the group's hash was compared with the topics since they last changed.
+    /// Whether the group's metadata hash was checked against the topics since they last changed.
     pub(super) is_hash_current: bool,
 }
 
@@ -75,18 +75,19 @@ impl ShareGroup {
         Self { value, members: BTreeMap::new() }
     }
 
-    /// Returns Kafka's name of its state.
+    /// Returns the name that Kafka uses for the group's state.
     pub(super) fn state(&self) -> &'static str {
         if self.members.is_empty() { "Empty" } else { "Stable" }
     }
 
-    /// Returns the records that lead to this state.
+    /// Returns the records from which the group's current state can be rebuilt.
     pub(super) fn records<'a>(&'a self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
         let members = self.members.iter().map(move |(member, value)| Change::share_member(id, member, Some(value)));
         std::iter::once(Change::share_group(id, Some(&self.value))).chain(members)
     }
 
-    /// The group does not store when its last member left, so its last assignment stands for that.
+    /// Returns when a group without members was last used. The group does not store when its last member left, so the
+    /// time of its last assignment is used instead.
     pub(super) fn last_use_without_members(&self) -> LastUse {
         match self.origin() {
             Origin::Tools if self.value.assignment_timestamp == 0 => LastUse::Unknown,
@@ -96,12 +97,12 @@ impl ShareGroup {
         }
     }
 
-    /// Returns who has created the group.
+    /// Returns the kind of client that created the group.
     pub(super) fn origin(&self) -> Origin {
         Origin::try_from(self.value.origin).unwrap_or_default()
     }
 
-    /// Returns where the group was created.
+    /// Returns the position in the coordinator's log at which the group was created.
     fn generation(&self) -> Generation {
         Generation { term: self.value.generation_term, offset: self.value.generation_offset }
     }
@@ -110,13 +111,15 @@ impl ShareGroup {
         self.value.origin == i32::from(Origin::Subscription)
     }
 
-    /// Whether the group belongs to another subscription than the image has. Either of them may be the newer one.
+    /// Whether the group belongs to a subscription, and the image has no subscription with that name and id. Either the
+    /// group or the image may be the outdated one.
     fn differs_from(&self, id: &str, image: &Image) -> bool {
         let current = image.subscription(id).map(|subscription| subscription.id);
         self.has_subscription() && current != Some(self.value.subscription_id)
     }
 
-    /// Whether the group's subscription was deleted. Only an image that is as new as the one that had it can tell.
+    /// Whether the group's subscription was deleted. This is only true if `image` is at least as new as the image in
+    /// which the group saw the subscription.
     fn is_left_behind(&self, id: &str, image: &Image) -> bool {
         let seen_at = ImagePosition { term: self.value.image_term, index: self.value.image_index };
         self.differs_from(id, image) && image.position >= seen_at
@@ -124,7 +127,7 @@ impl ShareGroup {
 }
 
 impl ShareSoftState {
-    /// Returns the soft state of a new leader, which gives each member a whole session.
+    /// Returns the soft state for a new leader, which gives each member a full session timeout.
     pub(super) fn of(id: &str, group: &ShareGroup, at: super::Context<'_>) -> Self {
         let end = at.now.after_ms(at.share(id).session_timeout_ms);
         Self { sessions: group.members.keys().map(|member| (member.clone(), end)).collect(), ..Self::default() }
@@ -172,7 +175,8 @@ impl GroupMachine {
         topics.map(|topic| (topic.name.as_str(), topic.partitions.len()))
     }
 
-    /// Returns the generation of whatever the current decision creates or resets.
+    /// Returns the generation for a group or queue that the current decision creates or resets: the leader's term and
+    /// the next offset of the log.
     fn next_generation(&self, at: &LeaderContext<'_>) -> Generation {
         Generation { term: at.epoch.0, offset: self.next_offset.0 }
     }
@@ -197,7 +201,8 @@ impl GroupMachine {
         }
     }
 
-    /// Returns a group, which any of its records creates: after compaction, they come in any order.
+    /// Returns the share group that a record is folded into, and creates it if it is missing. Any of a group's records
+    /// may create it, because after compaction they can come in any order.
     fn share_group_to_fold(&mut self, id: String) -> &mut ShareGroup {
         let group = self.groups.entry(id).or_insert_with(|| Group::Share(ShareGroup::default()));
         if !matches!(group, Group::Share(_)) {
@@ -217,7 +222,7 @@ fn check_id(id: &str) -> Result<(), GroupError> {
     Err(GroupError::new(ErrorCode::InvalidRequest, message))
 }
 
-/// Rejects a client that uses the group of a subscription.
+/// Returns the error for a client that tries to use a group id that belongs to a push subscription.
 fn taken_by_subscription(id: &str) -> GroupError {
     let message = format!("Group {id} belongs to the subscription of that name: use another group id.");
     GroupError::new(ErrorCode::GroupIdNotFound, message)

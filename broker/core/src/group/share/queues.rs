@@ -16,12 +16,14 @@ use crate::controller::image::{Image, ImagePosition, Topic};
 use crate::queue::{FailedRange, Fence, Generation, StoredQueue, StoredRange};
 use crate::record::Change;
 
-/// The fence of a queue that no leader has loaded. It is lower than any leader's.
+/// The fencing token of a queue that no partition leader has loaded. It is lower than the token of any leader.
 pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
-/// The fence of a queue that a mirror has set, and may set again. It is lower than any leader's fence.
+/// The fencing token of a queue that a mirror has set, and may set again. It is lower than the token of any partition
+/// leader.
 pub(super) const COPIED: Fence = Fence { term: -1, sequence: 1 };
 
-/// The memory of a group's maps, of a topic, of a queue with what its leader needs to run it, and of a range or a delayed record.
+/// Estimated memory of the maps that hold one group's queue records. Each topic adds `TOPIC_BYTES`, each queue
+/// `QUEUE_BYTES` (including what its partition leader needs to run it), and each range or delayed record `RANGE_BYTES`.
 const GROUP_BYTES: usize = 2048;
 const TOPIC_BYTES: isize = 256;
 const QUEUE_BYTES: isize = 4096;
@@ -32,7 +34,8 @@ const FAILED_BYTES: isize = 384;
 /// The delayed records of one generation of a queue, by offset.
 pub(super) type DelayedByOffset = BTreeMap<i64, DelayedRecordValue>;
 
-/// The unfinished ranges of one generation that are records of their own, by first offset. They precede those in the queue's record.
+/// The unfinished ranges of one queue generation that are stored as separate log records, by first offset. Their
+/// offsets are below those of the ranges in the queue's main record.
 pub(super) type Ranges = BTreeMap<i64, StoredRange>;
 
 /// A queue without its delayed records.
@@ -43,7 +46,7 @@ pub(super) struct Queue {
     pub(super) state: StoredQueue,
 }
 
-/// The records of each group id that has any.
+/// The stored queue state of all share groups, by group id.
 #[derive(Default)]
 pub(in crate::group) struct StoredQueues {
     by_group: BTreeMap<String, GroupRecords>,
@@ -60,7 +63,8 @@ struct GroupRecords {
     failed: BTreeMap<(PartitionId, Generation), BTreeMap<i64, FailedRange>>,
 }
 
-/// The records of one group id, as seen by the group that has this id now.
+/// A view of the queue records of one group id. It hides obsolete records, such as those of an earlier group with the
+/// same id.
 #[derive(Clone, Copy)]
 pub(super) struct GroupQueues<'a> {
     records: &'a GroupRecords,
@@ -146,12 +150,12 @@ impl StoredQueues {
         self.by_group.get(id).map_or(0, |records| records.queues.len())
     }
 
-    /// Returns the group ids that have records, also if all of them are leftovers.
+    /// Returns the group ids that have queue records, even if all of those records are obsolete.
     pub(super) fn ids(&self) -> impl Iterator<Item = &String> {
         self.by_group.keys()
     }
 
-    /// Returns all records, with the leftovers: those are still in the log, and need their tombstones.
+    /// Returns all queue records. Obsolete records are included, because they are still in the log and need tombstones.
     pub(in crate::group) fn records(&self) -> impl Iterator<Item = Change> {
         self.by_group.iter().flat_map(|(id, records)| {
             let topics = records.topics.iter().map(|(topic, value)| Change::share_topic(id, *topic, Some(value)));
@@ -169,7 +173,7 @@ impl StoredQueues {
         })
     }
 
-    /// Returns the queues of a group. If there is no such group, nothing counts.
+    /// Returns a view of a group's queues. If `group` is `None`, all records with that id count as obsolete.
     pub(super) fn of(&self, id: &str, group: Option<&ShareGroup>) -> GroupQueues<'_> {
         static NONE: GroupRecords = GroupRecords {
             topics: BTreeMap::new(),
@@ -194,7 +198,8 @@ impl<'a> GroupQueues<'a> {
         self.records.topics.keys().copied().filter(move |topic_id| self.topic(*topic_id).is_some())
     }
 
-    /// Finds the record of a queue, which may have only the last of its ranges.
+    /// Finds the main record of a partition's queue. It may contain only the queue's last unfinished ranges, because
+    /// earlier ones are stored separately.
     pub(super) fn queue(self, partition: PartitionId) -> Option<&'a Queue> {
         let topic = generation_of(self.topic(partition.0)?);
         self.records.queues.get(&partition).filter(|queue| queue.generation >= topic)
@@ -242,19 +247,20 @@ impl<'a> GroupQueues<'a> {
         self.records.failed.keys().filter(|queue| !self.is_replaced(**queue)).count()
     }
 
-    /// Divides a size among the queues that keep failed records.
+    /// Returns `bytes` divided by the number of queues that have failed records.
     pub(super) fn bytes_per_failed_queue(self, bytes: usize) -> usize {
         bytes / self.failed_queues().max(1)
     }
 
-    /// Returns the state of a partition that has no queue yet. One that was added after the group began to use its topic
-    /// begins at 0, or the group would skip its first records.
+    /// Returns the initial state for a partition that has no queue yet. A partition that was added after the group
+    /// began to use its topic starts at offset 0, so that the group does not skip its first records.
     fn first_state(self, (topic_id, partition): PartitionId) -> StoredQueue {
         let is_added = self.topic(topic_id).is_some_and(|topic| partition >= topic.partitions);
         if is_added { StoredQueue::at(0) } else { StoredQueue::not_begun() }
     }
 
-    /// Returns the topics that were deleted. Only an image that is as new as the one that had a topic can tell.
+    /// Returns the group's topics that were deleted. A topic that is missing from `image` counts only if `image` is at
+    /// least as new as the image in which the group saw the topic.
     pub(super) fn deleted_topics(self, image: &'a Image) -> impl Iterator<Item = Uuid> + 'a {
         self.records.topics.iter().filter_map(move |(topic_id, topic)| {
             let seen_at = ImagePosition { term: topic.image_term, index: topic.image_index };
@@ -263,7 +269,7 @@ impl<'a> GroupQueues<'a> {
         })
     }
 
-    /// Returns tombstones for the records that do not count.
+    /// Returns tombstones for obsolete records, whose group, topic or queue was deleted or reset.
     pub(super) fn leftovers(self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
         let GroupRecords { topics, queues, ranges, delayed, failed } = self.records;
         let topics = topics.keys().filter(move |topic_id| self.topic(**topic_id).is_none());

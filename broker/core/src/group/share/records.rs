@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::queue::{FailedRange, Generation, StoredRange};
 use crate::record::Change;
 
-/// The only version of all these values.
+/// The schema version of the values of all share group records.
 const VERSION: i16 = 0;
 
 /// A record of one share group. Without a value, it is a tombstone.
@@ -31,7 +31,7 @@ pub(in crate::group) enum QueueRecord {
 }
 
 impl ShareRecord {
-    /// Returns a record with the id of its group, if it is of one of these kinds.
+    /// Decodes a record of a share group, and returns it with the group id. Returns `None` for other kinds of records.
     pub(in crate::group) fn decode(kind: i16, change: &Change) -> Option<(String, Self)> {
         Some(match kind {
             ShareGroupKey::KIND => {

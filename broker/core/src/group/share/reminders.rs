@@ -5,17 +5,17 @@ use crate::group::{GroupMachine, Reply};
 use crate::machine::{LeaderContext, Outcome, Until, Wait};
 use crate::queue::{QueueId, StoreOperation, StoreRequest};
 
-/// The time between two reminders.
+/// The interval at which the coordinator reminds partition leaders of dead letters that they have not written yet.
 const REMINDER_MS: u64 = 3_000;
 
 impl GroupMachine {
-    /// Schedules the first reminder of a new coordinator, if one is needed.
+    /// Schedules a new coordinator's first reminder to partition leaders, if any queue has unwritten dead letters.
     pub(in crate::group) fn resume_reminders(&mut self, at: &LeaderContext<'_>) {
         let has_dead_letters = self.queues_with_dead_letters().next().is_some();
         self.soft.next_reminder = has_dead_letters.then(|| at.now.after_ms(REMINDER_MS));
     }
 
-    /// Schedules a reminder if a save has unwritten letters.
+    /// Schedules a reminder to partition leaders if one of the saved queues has unwritten dead letters.
     pub(in crate::group) fn note_dead_letters(&mut self, requests: &[StoreRequest], at: &LeaderContext<'_>) {
         let has_dead_letters = requests.iter().any(|request| match &request.operation {
             StoreOperation::Save(save) => save.queue.has_dead(),
@@ -26,7 +26,8 @@ impl GroupMachine {
         }
     }
 
-    /// Sends a reminder, and schedules the next one unless all letters are written.
+    /// Reminds partition leaders of the queues that have unwritten dead letters, and schedules the next reminder if
+    /// there are any.
     pub(in crate::group) fn remind(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         let ids: Vec<QueueId> = self.queues_with_dead_letters().collect();
         self.soft.next_reminder = None;

@@ -19,20 +19,24 @@ use crate::queue::{
 };
 use crate::record::Change;
 
-/// Once an entry and its answers have this many ranges and delayed records, the other leaders have to ask again.
+/// Maximum number of ranges and delayed records in one log entry and its answers. Partition leaders whose requests come
+/// after this limit is reached have to retry.
 const MAX_ITEMS: usize = 200_000;
-/// Length limit of the reason why a record failed. A longer one is cut, because a string of a record has a limit, too.
+/// Length limit of the reason why a record failed. A longer reason is truncated, because strings in stored records have
+/// a length limit too.
 const REASON_BYTES: usize = 1024;
 
-/// The last ranges of a queue change with nearly every save, so this many stay in the record that each save writes.
+/// Number of a queue's newest unfinished ranges that are stored inline in its main record. These ranges change with
+/// nearly every save, and each save writes that record anyway.
 const INLINE_RANGES: usize = 8;
 
-/// The changes of one decision. Later requests of that decision see them.
+/// The uncommitted changes to queues from one batch of load and save requests. Later requests in the batch see the
+/// changes of earlier ones.
 struct StoreDraft<'a> {
     machine: &'a GroupMachine,
     image: &'a Image,
     memory: MemoryPressure,
-    /// The generation of whatever is created.
+    /// The generation for the groups, topics and queues that this batch of requests creates.
     generation: Generation,
     groups: BTreeMap<String, ShareGroup>,
     topics: BTreeMap<(String, Uuid), Change>,
@@ -41,7 +45,7 @@ struct StoreDraft<'a> {
 }
 
 struct ChangedQueue {
-    /// With all its ranges.
+    /// The queue's new state, including all its unfinished ranges.
     queue: Queue,
     /// The delayed records that change, by offset. `None` removes one.
     delayed: BTreeMap<i64, Option<DelayedRecordValue>>,
@@ -53,7 +57,8 @@ struct ChangedQueue {
 enum Rejection {
     /// The queue was reset or deleted since it was loaded.
     Replaced,
-    /// A later leader, or a later message of this one, came first.
+    /// The coordinator has already accepted a message from a newer partition leader, or a newer message from the same
+    /// leader.
     Fenced,
 }
 
@@ -67,7 +72,8 @@ impl From<Rejection> for StoreResult {
 }
 
 impl GroupMachine {
-    /// Decides loads, saves and checks in their order, with one entry for all.
+    /// Handles partition leaders' requests to load, save or check queues, in order. All their changes go into one log
+    /// entry.
     pub(in crate::group) fn store_queues(
         &self,
         requests: Vec<StoreRequest>,
@@ -91,7 +97,7 @@ impl GroupMachine {
 }
 
 impl<'a> StoreDraft<'a> {
-    /// Returns `None` if the leader has to ask again.
+    /// Handles one request to load, save or check a queue. Returns `None` if the partition leader has to retry later.
     fn decide(&mut self, StoreRequest { id, fence, operation }: StoreRequest) -> Option<StoreResult> {
         // During a restore, a queue would begin before it has its offset.
         if self.items >= MAX_ITEMS || self.image.is_restoring() {
@@ -123,7 +129,8 @@ impl<'a> StoreDraft<'a> {
         }
     }
 
-    /// Returns the origin of the queue's group, or `None` if this node's image may be older than that of the sender.
+    /// Finds or creates the share group of a queue, and returns the group's origin. Returns `None` if this node's image
+    /// may be older than the sender's.
     fn find_or_create_group(&mut self, queue: &QueueId, caller: Origin) -> Result<Option<i32>, GroupError> {
         let id = &queue.group;
         let no_group = |message: String| GroupError::new(ErrorCode::GroupIdNotFound, message);
@@ -311,7 +318,8 @@ impl<'a> StoreDraft<'a> {
     }
 }
 
-/// Takes all but the last ranges out of a queue, and writes those that differ from the stored ones.
+/// Removes all but the last few unfinished ranges from a queue, and writes separate records for the removed ranges that
+/// differ from the stored ones.
 fn write_ranges(id: &QueueId, queue: &mut Queue, stored: Option<&Ranges>, out: &mut Vec<Change>) {
     let key = ((id.topic_id, id.partition), queue.generation);
     let earlier = queue.state.unfinished.len().saturating_sub(INLINE_RANGES);

@@ -9,10 +9,11 @@ use crate::group::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH};
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
-/// The pause after a full entry, in which the coordinator serves requests.
+/// The pause after a sweep has filled a log entry with tombstones, so that the coordinator can serve requests in
+/// between.
 const PAUSE_MS: u64 = 10;
 
-/// The group ids that may have something to remove. It is soft state: a new leader looks at all of them.
+/// The group ids that may have obsolete records to delete. This is soft state: a new leader checks all group ids.
 #[derive(Default)]
 pub(in crate::group) struct Sweeps {
     ids: BTreeSet<String>,
@@ -48,7 +49,8 @@ impl GroupMachine {
         }
     }
 
-    /// Writes as many tombstones as fit into one entry. Groups go first, because a new subscription may wait for the id.
+    /// Writes tombstones for obsolete share group records, as many as fit into one log entry. Groups are deleted first,
+    /// because a new subscription may be waiting to use the group id.
     pub(in crate::group) fn sweep(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         let image = &at.cluster.image;
         let mut ids = std::mem::take(&mut self.soft.sweeps.ids);

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::partition::{CopyFailure, LedPartition};
 use crate::mirror::service::Mirrors;
 
-/// A topic's name, and a partition.
+/// Identifies a mirrored partition by topic name and partition number.
 type Key = (Arc<str>, i32);
 
 /// The outcome of appending one partition's part of a fetch response.

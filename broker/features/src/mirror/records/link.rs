@@ -24,7 +24,8 @@ use crate::mirror::limits::{
 };
 use crate::mirror::service::Mirrors;
 
-/// A fetch asks for at most 1/N of its connection's memory, and 1/N of what the mirror's rate limit allows in a second.
+/// The divisor for the size of a fetch: a fetch asks for at most this fraction of its connection's memory, and of what
+/// the mirror's rate limit allows in a second.
 const FETCHES: usize = 4;
 
 /// State that all connections of a mirror to its source brokers share.

@@ -201,7 +201,8 @@ impl Task {
     }
 }
 
-/// Takes a step that needs no source. Returns whether the partition is to be copied.
+/// Runs a step of a mirrored partition that needs no request to the source. Returns whether the partition is to be
+/// copied.
 async fn local_step(
     mirrors: &Mirrors,
     mirror: &str,

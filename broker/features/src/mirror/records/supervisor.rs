@@ -126,8 +126,8 @@ impl RecordSupervisor {
 }
 
 impl Job {
-    /// Marks the partition as failed if its task has panicked. A task drops it otherwise only once it is paused or
-    /// stopped.
+    /// Marks the partition as failed if its copy task has panicked. That is the case if the task has dropped a
+    /// partition that is neither paused nor stopped.
     fn checked(self) -> Self {
         if Arc::weak_count(&self.wanted) == 0 {
             let state = self.progress.state();

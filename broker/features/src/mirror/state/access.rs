@@ -19,18 +19,19 @@ use crate::mirror::findings::{Finding, FindingKind};
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
 
-/// The ACLs of a source that this cluster can store.
+/// The ACLs of a mirror's source that this cluster can store.
 pub(super) struct SourceAcls {
     pub(super) acls: Vec<Acl>,
-    /// Whether they let nobody do more here than there.
+    /// Whether these ACLs allow nobody more in this cluster than on the source.
     is_safe: bool,
 }
 
-/// The source's ACLs are unknown. The pass has noted why.
+/// The error that the source's ACLs could not be read. The sync pass has already recorded the reason.
 pub(super) struct Unreadable;
 
 impl Pass<'_> {
-    /// Returns whether new topics may be created, because they are protected here as they are on the source.
+    /// Copies the source's ACLs. Returns whether new topics may be created, which requires that they are protected here
+    /// as they are on the source.
     pub(super) async fn copy_acls(&self, client: &Client, topics: &[Topic]) -> bool {
         let SourceAcls { mut acls, is_safe } = match self.read_acls(client, topics).await {
             Ok(Some(read)) => read,
@@ -52,7 +53,8 @@ impl Pass<'_> {
         is_safe
     }
 
-    /// Returns nothing if there are no ACLs to follow. Then those that were copied earlier stay.
+    /// Reads the source's ACLs that the mirror copies. Returns `None` if the mirror does not copy ACLs or the source
+    /// has them disabled; ACLs that were copied earlier then stay.
     pub(super) async fn read_acls(&self, client: &Client, topics: &[Topic]) -> Result<Option<SourceAcls>, Unreadable> {
         if !self.source.settings.copies_acls || self.mirror.is_promoted {
             return Ok(None);
@@ -107,7 +109,8 @@ impl Pass<'_> {
         Ok(Some(read))
     }
 
-    /// A former active site still has its rules, also those that were revoked since.
+    /// Warns of ALLOW rules that exist here but not among the source's ACLs (`theirs`). A former active site still has
+    /// its old rules, including those that were revoked since.
     fn check_local_rules(&self, theirs: &[Acl], topics: &[Topic]) {
         let mut mirrored = Reach::default();
         for topic in topics {
@@ -161,7 +164,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Copies quotas, and looks at what else the source's clients need.
+    /// Copies quotas, and reports what else the source's clients would miss here, such as users.
     pub(super) async fn copy_clients(&self) -> Result<(), String> {
         self.copy_quotas().await?;
         let client = self.source.client().await?;
@@ -176,7 +179,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Returns nothing if there are no quotas to follow.
+    /// Reads the source's quotas that the mirror copies. Returns `None` if the mirror copies no quotas, or if the
+    /// source refuses to list them.
     pub(super) async fn read_quotas(&self, client: &Client) -> Result<Option<Vec<(Entity, QuotaKey, f64)>>, String> {
         if !self.source.settings.copies_quotas || self.mirror.is_promoted {
             return Ok(None);
@@ -294,7 +298,7 @@ fn storable_quota(
     Ok((entity, key, value))
 }
 
-/// Returns a name such as `client-id:*,user:alice`.
+/// Formats a quota entity, as in `client-id:*,user:alice`.
 fn entity_name(entity: &QuotaEntity) -> String {
     let mut parts = Vec::new();
     for (kind, name) in entity {

@@ -15,9 +15,9 @@ use super::groups::subscriptions;
 use super::pass::Pass;
 use crate::mirror::findings::{Finding, FindingKind};
 
-/// The first version of Fetch for records in format 2.
+/// The first version of Fetch that returns records in message format 2.
 const OLDEST_FETCH: i16 = 4;
-/// Settings that name a Java class, and what that does.
+/// The broker settings that name a Java plug-in class, each with a description of what the class does.
 const PLUG_INS: [(&str, &str); 6] = [
     ("alter.config.policy.class.name", "checks settings"),
     ("authorizer.class.name", "decides on permissions, perhaps by more than ACLs"),
@@ -26,7 +26,8 @@ const PLUG_INS: [(&str, &str); 6] = [
     ("principal.builder.class", "names principals"),
     ("sasl.server.callback.handler.class", "checks logins"),
 ];
-/// The beginnings of the settings of brokers that clients notice. Those with `log.` decide about topics that are created later.
+/// The name prefixes of the broker settings that clients notice. Settings that begin with `log.` are the defaults of
+/// topics that are created later.
 const NOTICED: [&str; 13] = [
     "auto.create.topics.enable",
     "compression.type",
@@ -44,7 +45,8 @@ const NOTICED: [&str; 13] = [
 ];
 
 impl Pass<'_> {
-    /// Notes what the source holds, and no mirror copies.
+    /// Records findings about resources of the source that a mirror does not copy, such as users, group settings and
+    /// subscriptions.
     pub(super) async fn check_left_out(&self, client: &Client) -> Result<(), String> {
         for holding in Holding::all() {
             match holding {
@@ -113,7 +115,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Looks at the versions and the settings of one broker.
+    /// Checks the API versions and settings of one source broker for features that clients would miss here.
     pub(super) async fn check_broker(&self, client: &Client) -> Result<(), highwater_client::Error> {
         let request = |_| ApiVersionsRequest {
             client_software_name: "highwater".to_owned(),
@@ -170,7 +172,7 @@ fn compare_settings<'a>(
     findings
 }
 
-/// Says what Highwater lacks, if a setting of the source turns on such a feature.
+/// Returns a warning if this setting of a source broker enables a feature that Highwater lacks.
 fn missing_feature(name: &str, value: &str) -> Option<String> {
     // Only the end of the name counts, because a listener may have its own setting, as in
     // listener.name.outside.sasl.enabled.mechanisms.

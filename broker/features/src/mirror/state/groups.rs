@@ -22,7 +22,8 @@ use super::pass::{Pass, concurrently, is_unsupported};
 use crate::mirror::findings::FindingKind;
 use crate::mirror::limits::{MIRROR_FAILED_BYTES, MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT, MIRROR_REASON_CHARACTERS};
 
-/// What follows the name of a subscription in the id of the group with its position.
+/// The suffix that turns the name of a source's subscription into the id of the consumer group that holds its mirrored
+/// position.
 pub(super) const POSITION_SUFFIX: &str = ".mirrored-position";
 /// The first version of OffsetFetch that takes several groups.
 const WITH_GROUPS: i16 = 8;
@@ -33,23 +34,24 @@ const WITHOUT_LAG: i16 = 0;
 /// The protocol types of groups that consumers have joined.
 const CONSUMER_PROTOCOL_TYPES: [&str; 2] = ["consumer", "streams"];
 
-/// A group of the source.
+/// A group of a mirror's source cluster, with its offsets.
 pub(super) struct SourceGroup {
     pub(super) id: String,
-    /// Only a share group has one.
+    /// How the group was created, if it is a share group. It is `None` for a consumer group.
     pub(super) origin: Option<Origin>,
-    /// Whether consumers have joined it. Those that assign their own partitions only commit.
+    /// Whether consumers have joined the group. Consumers that assign their own partitions only commit offsets, and
+    /// never join.
     pub(super) has_had_consumers: bool,
     pub(super) offsets: Vec<SourceOffset>,
 }
 
-/// Where it continues in one partition.
+/// The position of a source cluster's group in one partition.
 pub(super) struct SourceOffset {
     pub(super) topic: String,
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) metadata: String,
-    /// The failed records that a queue keeps.
+    /// The failed records that a share group keeps for this partition.
     pub(super) failed: Vec<FailedRange>,
 }
 
@@ -59,20 +61,23 @@ type Failures = HashMap<(String, i32), Vec<FailedRange>>;
 /// The answer to one OffsetFetch.
 struct FetchedOffsets {
     groups: Vec<SourceGroup>,
-    /// Whether the source has answered for all groups, and not just for the first.
+    /// Whether the source has answered for all groups of the request. Older versions of OffsetFetch answer only for the
+    /// first.
     takes_several: bool,
 }
 
-/// What only Highwater says about a share group.
+/// The details of a share group that only a Highwater source reports.
 #[derive(Default)]
 struct QueueDetails {
     origin: Origin,
-    /// The first delayed record, by topic and partition. The start of a queue leaves those out.
+    /// The offset of the first delayed record, by topic and partition. A share group's start offset ignores delayed
+    /// records.
     first_delayed: HashMap<(String, i32), i64>,
 }
 
 impl Pass<'_> {
-    /// Returns the groups that the mirror copies. A broker that fails does not hide those of the others.
+    /// Reads the groups that the mirror copies from all brokers of the source. If a broker fails, the groups of the
+    /// others are still returned.
     pub(super) async fn read_groups(&self, client: &Client) -> Result<Vec<SourceGroup>, String> {
         let (metadata, _) = internal::metadata(client, Some(&[])).await.map_err(|error| error.to_string())?;
         let requests = metadata.brokers.iter().map(|broker| self.read_coordinator(client, broker.id)).collect();
@@ -163,7 +168,8 @@ impl Pass<'_> {
         Ok(groups)
     }
 
-    /// An offset in an open transaction is not in the answer: the source answers with the one before it.
+    /// Fetches the committed offsets of these groups from a source broker. For an offset in an open transaction, the
+    /// source returns the previous committed offset.
     async fn fetch_offsets(&self, client: &Client, broker: i32, ids: &[String]) -> Result<FetchedOffsets, Error> {
         let request = |version| offset_fetch_request(ids, version);
         let response = call(client, Target::Broker(broker), WITH_NAMES, request).await?;
@@ -238,7 +244,8 @@ impl Pass<'_> {
         Ok(groups)
     }
 
-    /// Returns where each queue of a group continues: at its start, or at an earlier record that is delayed.
+    /// Returns where a share group continues in each partition: at its start offset, or at an earlier record that is
+    /// delayed.
     fn queue_offsets(
         &self,
         group: &QueueGroup,
@@ -269,8 +276,8 @@ impl Pass<'_> {
         offsets
     }
 
-    /// Returns the details of the groups that the source answers for. An older release does not say which records are delayed, so its
-    /// queue starts again.
+    /// Returns the details of the share groups that the source answers for. An older release does not report which
+    /// records are delayed, so the copy of its queue starts again.
     async fn queue_details(
         &self,
         client: &Client,
@@ -306,7 +313,8 @@ impl Pass<'_> {
         Ok(groups)
     }
 
-    /// Returns the failed records of the groups that the source answers for, or `None` if its release keeps none.
+    /// Returns the failed records of the share groups that the source answers for, or `None` if the source's release
+    /// does not keep failed records.
     async fn failures(
         &self,
         client: &Client,
@@ -346,7 +354,8 @@ impl Pass<'_> {
         Ok(Some(groups))
     }
 
-    /// Whether an error code is none. Otherwise notes it, unless the group or the topic was just deleted.
+    /// Whether the source's error code for a group means success. Any error is recorded in the sync pass, unless it
+    /// means that the group or the topic was just deleted.
     fn is_answered(&self, group: &str, code: i16) -> bool {
         match ErrorCode::from_number(code) {
             ErrorCode::None => return true,
@@ -380,7 +389,8 @@ async fn queue_starts(client: &Client, broker: i32, ids: &[String], highest: i16
     Ok(call(client, Target::Broker(broker), highest, request).await?.groups)
 }
 
-/// Kafka's stored start is one acknowledgement behind. A queue without lag has finished all below an end that was read before.
+/// Reads the start offsets of share groups from Apache Kafka, whose stored start offset is one acknowledgement behind.
+/// To correct that, a partition without lag gets the end offset that was read just before.
 async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result<Vec<QueueGroup>, Error> {
     let first = queue_starts(client, broker, ids, i16::MAX).await?;
     let mut drained = BTreeSet::new();
@@ -409,12 +419,12 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
     Ok(groups)
 }
 
-/// Returns the consumer group that has the position of one of the source's subscriptions.
+/// Returns the id of the consumer group that holds the mirrored position of one of the source's subscriptions.
 pub fn position_group(subscription: &str) -> String {
     format!("{subscription}{POSITION_SUFFIX}")
 }
 
-/// Returns the names of the source's push subscriptions, or nothing if it is no Highwater.
+/// Returns the names of the source's push subscriptions, or `None` if the source is not a Highwater cluster.
 pub(super) async fn subscriptions(client: &Client) -> Result<Option<BTreeSet<String>>, Error> {
     let request = |_| DescribeSubscriptionsRequest { names: None, include_partitions: false };
     match call(client, Target::Any, i16::MAX, request).await {

@@ -9,7 +9,8 @@ use highwater_protocol::mirror::Severity;
 use super::pass::Pass;
 use crate::mirror::findings::FindingKind;
 
-/// The ends of the host names of managed services, and what their clients may rely on that no request shows.
+/// The host name suffixes of managed Kafka services, each with a warning about features that their clients may rely on
+/// and that no request reveals.
 const SERVICES: [(&str, &str); 3] = [
     (
         ".amazonaws.com",
@@ -35,7 +36,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Takes the settings of a broker of the source.
+    /// Compares the authentication and authorization settings of a source broker with this node's, and warns of
+    /// differences that could lock clients out.
     pub(super) fn check_logins(&self, settings: &[ConfigEntry]) {
         let logins = self.mirrors.config.listeners.iter().filter_map(|listener| listener.login.as_ref());
         let security = &self.mirrors.config.security;
@@ -57,7 +59,7 @@ fn service_warning(host: &str) -> Option<&'static str> {
     SERVICES.iter().find(|(end, _)| host.ends_with(end)).map(|(_, message)| *message)
 }
 
-/// How this node lets clients in.
+/// This node's authentication and authorization settings, for comparison with those of a mirror's source.
 struct Here {
     mechanisms: Vec<&'static str>,
     mapping_rules: String,
@@ -65,7 +67,8 @@ struct Here {
 }
 
 impl Here {
-    /// The name may be that of a listener's setting, as in `listener.name.outside.sasl.enabled.mechanisms`.
+    /// Returns a warning if this setting of a source broker lets in clients that this node would reject. `name` may
+    /// have a listener prefix, as in `listener.name.outside.sasl.enabled.mechanisms`.
     fn warning(&self, name: &str, value: &str) -> Option<String> {
         if value.is_empty() {
             None

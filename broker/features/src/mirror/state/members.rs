@@ -12,7 +12,8 @@ use crate::mirror::findings::{Finding, FindingKind};
 const WITHOUT_GROUPS: &str = "leave out --user-groups";
 
 impl Pass<'_> {
-    /// Returns whether ACLs may be copied. Without its members, a DENY for a group would deny nobody.
+    /// Copies the members of user groups, if the mirror is set to. Returns whether ACLs may be copied afterwards:
+    /// without its members, a DENY for a group would deny nobody.
     pub(super) async fn copy_members(&self, client: &Client) -> bool {
         if !self.mirror.copies_user_groups() || self.mirror.is_promoted {
             return true;
@@ -22,7 +23,7 @@ impl Pass<'_> {
         self.edit(action).await.inspect_err(|why| self.fail(why)).is_ok()
     }
 
-    /// Names the groups whose members differ from those of the source.
+    /// Records findings about the user groups whose members differ from those on the source.
     pub(super) async fn check_members(&self, client: &Client) {
         if !self.mirror.copies_user_groups() {
             for group in client.admin().list_user_groups(None).await.unwrap_or_default().keys() {
@@ -48,7 +49,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Notes why, if it returns nothing.
+    /// Reads the source's user groups. If that fails, records the reason in the sync pass and returns `None`.
     async fn read_members(&self, client: &Client) -> Option<UserGroups> {
         match client.admin().list_user_groups(None).await {
             Ok(groups) => return Some(groups),

@@ -32,7 +32,8 @@ pub use self::supervisor::run;
 use super::source::Source;
 use crate::mirror::service::Mirrors;
 
-/// Copies ACLs, and new topics and partitions, once. Fails unless what `topics` need of them is here afterwards.
+/// Copies ACLs, and new topics and partitions, from a mirror's source once. Fails if anything that `topics` need could
+/// not be copied.
 pub async fn copy_topics(
     mirrors: &Arc<Mirrors>,
     mirror: &Mirror,
@@ -44,7 +45,7 @@ pub async fn copy_topics(
     pass.check_complete(topics)
 }
 
-/// Copies the schemas once. Fails unless all are here afterwards.
+/// Copies the schemas from a mirror's source once. Fails unless all of them were copied.
 pub(crate) async fn copy_schemas(mirrors: Arc<Mirrors>, mirror: Mirror) -> Result<(), String> {
     let source = Source::new(&mirrors, &mirror)?;
     let pass = Pass::new(&mirrors, &mirror, &source);
@@ -52,7 +53,8 @@ pub(crate) async fn copy_schemas(mirrors: Arc<Mirrors>, mirror: Mirror) -> Resul
     pass.check_complete(&[])
 }
 
-/// Copies everything else once. Fails unless all that a promotion of `topics` needs is here afterwards.
+/// Copies topics, ACLs, settings, quotas and group offsets from a mirror's source once. Fails if anything that a
+/// promotion of `topics` needs could not be copied.
 pub(crate) async fn copy_now(
     mirrors: &Arc<Mirrors>,
     mirror: &Mirror,

@@ -19,7 +19,8 @@ use super::reach::{Reach, prefix_of};
 use crate::mirror::findings::FindingKind;
 
 impl Pass<'_> {
-    /// `listed` has the source's topics that are copied, or are about to be.
+    /// Restricts the source's ACLs (`all`) to the mirrored topics and their groups and transactional ids. `listed` has
+    /// the source's topics that are copied, or are about to be.
     pub(super) async fn narrow(
         &self,
         client: &Client,
@@ -112,7 +113,8 @@ impl Pass<'_> {
         reach
     }
 
-    /// Returns what belongs to others here: their topics, and what the ACLs here allow them.
+    /// Returns the resources in this cluster that belong to other teams than the mirror's: their topics, and whatever
+    /// local ACLs allow them to use.
     fn foreign_resources(&self, image: &Image, all: &[Acl]) -> Reach {
         // The source may name any user, so it does not decide alone who belongs to its team.
         let others = self.users_of_other_topics(image);
@@ -147,7 +149,8 @@ impl Pass<'_> {
         topics
     }
 
-    /// Returns the ALLOWs that the mirror has not added. A right to look, as monitoring has, makes no owner.
+    /// Returns the local ALLOW rules for reading or writing that the mirror has not added. A permission to describe, as
+    /// monitoring tools have, does not make a principal an owner.
     fn local_uses(&self, image: &Image) -> Vec<Acl> {
         let copied: BTreeSet<&Acl> = image.mirrors.added_acls(&self.mirror.name).collect();
         let uses = [Operation::Read, Operation::Write, Operation::All];
@@ -155,7 +158,7 @@ impl Pass<'_> {
         allowed.filter(|acl| uses.contains(&acl.operation) && !copied.contains(acl)).collect()
     }
 
-    /// Returns the groups or transactional ids that use the topics in reach.
+    /// Returns the source's group ids or transactional ids, depending on `kind`, that use the mirrored topics.
     async fn names_in_use(&self, client: &Client, reach: &Reach, listed: &[Topic], kind: ResourceType) -> Vec<String> {
         let found = match kind {
             ResourceType::Group => self.groups_in_use(client, reach).await,
@@ -167,7 +170,8 @@ impl Pass<'_> {
         })
     }
 
-    /// Returns the names to which earlier passes have narrowed ACLs. Their clients may have moved here, and the source forgets idle ones.
+    /// Returns the group ids or transactional ids to which earlier sync passes have narrowed ACLs. They are kept
+    /// because their clients may have moved to this cluster, and the source forgets idle ids.
     fn found_earlier(&self, image: &Image, all: &[Acl], kind: ResourceType) -> Vec<String> {
         let of_source: BTreeSet<&Acl> = all.iter().collect();
         let copied = image.mirrors.added_acls(&self.mirror.name);
@@ -184,7 +188,8 @@ impl Pass<'_> {
     }
 }
 
-/// Returns the transactional ids whose producers have written to these topics, if the source tells that.
+/// Returns the transactional ids whose producers have written to these topics. The list is empty if the source does not
+/// report them.
 async fn transactional_ids_in_use(client: &Client, topics: &[Topic]) -> Result<Vec<String>, Error> {
     let admin = client.admin();
     let mut transactions = match admin.list_transactions().await {

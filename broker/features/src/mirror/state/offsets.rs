@@ -21,8 +21,8 @@ use crate::mirror::findings::{Finding, FindingKind};
 use crate::mirror::limits::MIRROR_STATE_INTERVAL;
 use crate::mirror::service::Mirrors;
 
-/// The log starts and high watermarks of this cluster's partitions, by topic id. Asking for them wakes a partition that hibernates,
-/// so they are used for a while, unless a group has passed them.
+/// A cache of the log starts and high watermarks of this cluster's partitions, by topic id and partition. Asking for
+/// them wakes a hibernating partition, so an entry is reused for a while, unless a group's offset is beyond it.
 #[derive(Default)]
 pub(super) struct LocalRanges {
     ranges: HashMap<(Uuid, i32), RangeInclusive<i64>>,
@@ -63,7 +63,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Notes the groups with offsets that the source lacks. Those stay, because a source also hides groups and lets them expire.
+    /// Records a finding for each group that has offsets here which the source lacks. The offsets are not deleted,
+    /// because a source may also hide groups or let them expire.
     pub(super) async fn check_deleted_offsets(&self, client: &Client) -> Result<(), String> {
         // These are read first, so that an offset that is copied in between does not seem deleted.
         let image = self.mirrors.cluster.image();
@@ -102,7 +103,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Keeps the offsets in topics that this mirror has copied, and gives them the ids of the copies.
+    /// Filters the offsets of the source's groups down to the topics that this mirror has copied, and gives them the
+    /// topic ids of the local copies.
     async fn in_local_topics(&self, client: &Client, groups: Vec<SourceGroup>) -> Result<Vec<SavedGroup>, String> {
         let image = self.mirrors.cluster.image();
         let used: BTreeSet<&str> =
@@ -154,7 +156,8 @@ impl Pass<'_> {
 }
 
 impl LocalRanges {
-    /// Returns the offset that a group gets here, which never lies above what was copied (mirror rule 9).
+    /// Translates a group's offset on the source into its offset in this cluster, which is never beyond the copied
+    /// records (mirror rule 9).
     fn copied_offset(&self, image: &Image, saved: &SavedOffset) -> Option<i64> {
         let topic = image.mirrors.topic(&saved.topic).filter(|topic| topic.uuid() == saved.topic_uuid())?;
         let range = self.ranges.get(&key(saved))?;
@@ -163,7 +166,8 @@ impl LocalRanges {
         Some(offset)
     }
 
-    /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
+    /// Reads the offset ranges of the partitions in which these groups have offsets, unless they are cached. After an
+    /// error, the cache still has all ranges that could be read.
     async fn update(&mut self, mirrors: &Mirrors, groups: &[SavedGroup]) -> Result<(), String> {
         if self.since.is_none_or(|since| since.elapsed() >= MIRROR_STATE_INTERVAL) {
             self.ranges = HashMap::new();
@@ -206,8 +210,9 @@ impl LocalRanges {
     }
 }
 
-/// Returns an offset with the id of its topic's copy, if it is set and this cluster has its partition. For a group that
-/// consumers have joined, it has the copy's partition count.
+/// Converts a group's offset on the source into an offset in the local copy of the topic. Returns `None` if the offset
+/// is unset or this cluster lacks the partition. If consumers have joined the group, the result includes the copy's
+/// partition count.
 fn in_local_topic(
     image: &Image,
     source_topic: &Topic,

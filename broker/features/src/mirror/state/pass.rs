@@ -23,7 +23,7 @@ pub(super) struct Pass<'a> {
     pub(super) mirror: &'a Mirror,
     pub(super) source: &'a Source,
     findings: Mutex<Findings>,
-    /// The first failure that left something out, and may pass by itself.
+    /// The first possibly temporary failure that made the pass skip something.
     failure: Mutex<Option<String>>,
 }
 
@@ -36,18 +36,20 @@ impl<'a> Pass<'a> {
         self.findings.lock().add(Finding::new(severity, kind, name, message));
     }
 
-    /// Notes a thing that is not copied. Health shows that after the promotion, until this cluster has one of that name.
+    /// Records a finding about a resource that is not copied. `cluster health` keeps showing it after the promotion,
+    /// until this cluster has a resource of that name.
     pub(super) fn note_left_out(&self, holding: Holding, finding: Finding) {
         self.findings.lock().add(Finding { left_out: Some(holding), ..finding });
     }
 
-    /// Notes a right that the mirror's login lacks, as in `READ on topic orders`.
+    /// Records a finding that the mirror's user lacks a permission on the source, such as `READ on topic orders`.
+    /// `otherwise` is the alternative to granting it.
     pub(super) fn note_right(&self, severity: Severity, name: &str, right: &str, otherwise: &str) {
         let message = format!("the mirror's login lacks {right}: allow that on the source, or {otherwise}");
         self.note(severity, FindingKind::Right, name, &message);
     }
 
-    /// Remembers a failure, and lets the pass go on with what does not depend on it.
+    /// Records a possibly temporary failure, and lets the pass continue with the work that does not depend on it.
     pub(super) fn fail(&self, why: impl Display) {
         self.failure.lock().get_or_insert_with(|| why.to_string());
     }
@@ -60,7 +62,7 @@ impl<'a> Pass<'a> {
         self.failure.lock().take()
     }
 
-    /// Fails if something is left out that these topics need. None stands for all.
+    /// Fails if the pass could not copy something that these topics need. An empty list stands for all topics.
     pub(super) fn check_complete(&self, topics: &[String]) -> Result<(), String> {
         let failure = self.take_failure();
         for finding in self.findings().into_iter().rev() {
@@ -77,7 +79,8 @@ impl<'a> Pass<'a> {
     }
 }
 
-/// Whether the source does not have a request at all, because it is too old or another product.
+/// Whether an error means that the source does not support the request at all, because it is too old or another
+/// product.
 pub(super) fn is_unsupported(error: &Error) -> bool {
     error.kind() == Kind::Protocol
 }

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use highwater_protocol::acl::{Acl, PatternType, ResourceType};
 
-/// Single names and prefixes, in the order of their text.
+/// A sorted set of ACL resources, each given by a literal name or a prefix.
 #[derive(Default)]
 pub(super) struct Reach(BTreeSet<(ResourceType, String, PatternType)>);
 
-/// Returns what the names of an ACL begin with, unless it is about a single one.
+/// Returns the prefix of the resource names that an ACL matches, which is empty for `*`. Returns `None` for an ACL on a
+/// single name.
 pub(super) fn prefix_of(acl: &Acl) -> Option<&str> {
     match acl.pattern_type {
         PatternType::Prefixed => Some(&acl.resource_name),
@@ -25,7 +26,7 @@ impl Reach {
         }
     }
 
-    /// Adds the resources of an ACL, unless that is about all of their type.
+    /// Adds the resources that an ACL matches, unless it matches all resources of its type.
     pub(super) fn add(&mut self, acl: &Acl) {
         if prefix_of(acl) != Some("") {
             self.0.insert((acl.resource_type, acl.resource_name.clone(), acl.pattern_type));
@@ -41,7 +42,7 @@ impl Reach {
         prefixes.any(|prefix| self.0.contains(&(kind, prefix.to_owned(), PatternType::Prefixed)))
     }
 
-    /// Whether it has all resources of an ACL.
+    /// Whether this set contains all resources that an ACL matches.
     pub(super) fn covers(&self, acl: &Acl) -> bool {
         match prefix_of(acl) {
             Some(prefix) => self.has_prefix_of(acl.resource_type, prefix),
@@ -49,12 +50,13 @@ impl Reach {
         }
     }
 
-    /// Whether it has any.
+    /// Whether this set contains any resource that an ACL matches.
     pub(super) fn touches(&self, acl: &Acl) -> bool {
         self.covers(acl) || self.parts_of(acl).next().is_some()
     }
 
-    /// Returns an ACL once for each name and prefix here that its own prefix stands for.
+    /// Narrows a prefix or wildcard ACL to this set: returns a copy of the ACL for each name and prefix in the set that
+    /// it matches.
     pub(super) fn parts_of(&self, acl: &Acl) -> impl Iterator<Item = Acl> {
         let within = prefix_of(acl).into_iter().flat_map(move |prefix| {
             let from_prefix = self.0.range((acl.resource_type, prefix.to_owned(), PatternType::Literal)..);

@@ -35,14 +35,15 @@ pub struct Report {
     pub free_bytes: Option<i64>,
 }
 
-/// What the new topics add to a prefix that has limits.
+/// The partitions and bytes that a mirror's new topics would add to a name prefix that has limits.
 #[derive(Default)]
 struct PrefixNeed {
     partitions: u64,
     bytes: u64,
 }
 
-/// Fails only if the source's topics cannot be listed.
+/// Reports what a mirror would copy and what would not work, without changing anything. Fails only if the source's
+/// topics cannot be listed.
 pub async fn dry_run(mirrors: &Arc<Mirrors>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
     let pass = Pass::new(mirrors, mirror, source);
     let client = source.client().await?;
@@ -78,7 +79,8 @@ pub async fn dry_run(mirrors: &Arc<Mirrors>, mirror: &Mirror, source: &Source) -
 }
 
 impl Pass<'_> {
-    /// Returns what a step has read. A mirror cannot do without it.
+    /// Returns the result of a dry run's step that a mirror cannot do without. A failure is recorded as a blocking
+    /// finding.
     fn needed<T>(&self, what: &str, result: Result<T, String>) -> Option<T> {
         self.read(Severity::Blocking, what, result)
     }
@@ -124,7 +126,8 @@ impl Pass<'_> {
         Ok(groups.len())
     }
 
-    /// A former active site may still have its subscriptions.
+    /// Records a blocking finding for each running local subscription that would push the copied records of these
+    /// topics. A former active site may still have such subscriptions.
     fn check_subscriptions(&self, topics: &[Topic]) {
         let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
         for subscription in self.mirrors.cluster.image().subscriptions().filter(|subscription| !subscription.is_paused)
@@ -139,7 +142,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Compares with the limits of this cluster.
+    /// Checks that the replicas, ACLs and quotas that the mirror would copy fit into this cluster's limits.
     fn check_counts(&self, report: &Report, topics: &[Topic]) {
         let image = self.mirrors.cluster.image();
         let nodes = image.brokers.len();
@@ -160,7 +163,8 @@ impl Pass<'_> {
         }
     }
 
-    /// The mirror would copy what fits, and wait with the rest.
+    /// Warns if the planned topics would exceed the partition or disk limits of their name prefixes. The mirror would
+    /// then copy what fits, and wait with the rest.
     async fn check_prefixes(&self, topics: &[PlannedTopic]) {
         let image = self.mirrors.cluster.image();
         let replicas = sizes::replicas(self.mirrors).min(image.brokers.len()) as u64;

@@ -12,13 +12,16 @@ use highwater_core::config::describe::{BrokerSettings, ResourceSettings};
 use highwater_core::config::{Settings, table};
 use highwater_protocol::mirror::Severity;
 
-/// The beginnings of settings that belong to a cluster's own replicas, disks and bucket.
+/// The name prefixes of topic settings that a mirror does not copy, because they concern a cluster's own replicas,
+/// disks and bucket.
 const OF_THE_CLUSTER: [&str; 5] = ["min.insync.replicas", "flush.", "remote.", "local.retention.", "confluent.tier."];
-/// Kafka has no limit by default. Ours protects the memory of a node.
+/// The topic setting that is copied only if it is set explicitly on the source. Kafka's default is no limit, while
+/// Highwater's default protects the memory of a node.
 const ONLY_IF_SET: &str = MAX_DECOMPRESSED_MESSAGE_BYTES.name();
-/// A first copy or an outage may well take longer than this.
+/// A mirror warns if a compacted source topic keeps tombstones for less than this time, because the first copy or an
+/// outage may well take longer.
 const SHORT_TOMBSTONES_MS: i64 = 3_600_000;
-/// Topics that a finding names.
+/// The maximum number of topics that a finding names.
 const EXAMPLES: usize = 3;
 
 pub(super) struct Chosen {
@@ -39,7 +42,8 @@ enum Reason {
     Tiered,
 }
 
-/// Returns what has to be set here, so that a topic has the values in force on the source. Those may be a default there.
+/// Returns the settings to set on a topic's copy so that it has the same effective values as on the source. That
+/// includes values that are defaults on the source but not here.
 pub(super) fn choose(
     topic: &str,
     entries: &[ConfigEntry],
@@ -87,12 +91,14 @@ pub(super) fn choose(
     chosen
 }
 
-/// Returns the values that a source has listed, so that our declarations can read them.
+/// Converts the config entries that a source has listed into `Settings`, so that Highwater's setting definitions can
+/// read them.
 pub(super) fn as_settings(entries: &[ConfigEntry]) -> Settings {
     entries.iter().filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
 }
 
-/// Before 4.0, one setting limits timestamps in both directions, unless a newer one is set. Its default is no limit; ours has one.
+/// Replaces `message.timestamp.difference.max.ms` by the two newer timestamp limits, unless those are set. Before Kafka
+/// 4.0, that setting limits both directions. Its default is no limit, while Highwater's default has one.
 fn with_timestamp_limits(entries: &[ConfigEntry]) -> Vec<ConfigEntry> {
     let mut entries = entries.to_vec();
     let Some(both) = entries.extract_if(.., |entry| entry.name == "message.timestamp.difference.max.ms").last() else {

@@ -12,9 +12,9 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use super::pass::Pass;
 use crate::mirror::service::Mirrors;
 
-/// Asks ListOffsets for the first offset that is not only in tiered storage.
+/// The timestamp with which ListOffsets asks for the first offset on the broker's disk, as opposed to tiered storage.
 const EARLIEST_LOCAL: i64 = -4;
-/// The first version of ListOffsets that has it.
+/// The first version of ListOffsets that supports `EARLIEST_LOCAL`.
 const WITH_EARLIEST_LOCAL: i16 = 8;
 const EARLIEST: i64 = -2;
 const UNKNOWN: i64 = -1;
@@ -22,9 +22,10 @@ const UNKNOWN: i64 = -1;
 /// A number for each topic and partition.
 type ByPartition = HashMap<(String, i32), i64>;
 
-/// What the source has said about its partitions. One that it has not answered for is missing.
+/// The offsets and sizes that a mirror's source has reported for its partitions. Partitions without an answer are
+/// missing.
 struct Measurements {
-    /// Where the mirror would begin.
+    /// The offsets at which the mirror would begin to copy.
     starts: ByPartition,
     ends: ByPartition,
     /// The first offsets on the source's disks.
@@ -44,14 +45,15 @@ impl Pass<'_> {
         topics.iter().map(|topic| measurements.plan(topic)).collect()
     }
 
-    /// Notes an error, and then returns no numbers.
+    /// Returns the numbers in `result`. After an error, records a warning and returns an empty map.
     fn known(&self, what: &str, result: Result<ByPartition, Error>) -> ByPartition {
         self.optional(what, result.map_err(|error| error.to_string())).unwrap_or_default()
     }
 }
 
 impl Measurements {
-    /// A sum is unknown if it is for any partition.
+    /// Estimates the records and bytes that a mirror would copy of a topic. A total is unknown if it is unknown for any
+    /// partition.
     fn plan(&self, topic: &Topic) -> PlannedTopic {
         let mut records = Some(0);
         let mut bytes = Some(0);
@@ -90,7 +92,8 @@ fn add(sum: Option<i64>, more: Option<i64>) -> Option<i64> {
     Some(sum?.saturating_add(more?))
 }
 
-/// Returns the bytes of `offsets` offsets, if they are like those on the source's disks. No source tells what it has tiered.
+/// Estimates the size of `offsets` offsets from the average size of those on the source's disks, because no source
+/// reports the size of its tiered records.
 fn estimate(offsets: i64, local_offsets: i64, local_bytes: i64) -> Option<i64> {
     if offsets == 0 {
         return Some(0);
@@ -157,7 +160,7 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
     Ok(sizes)
 }
 
-/// Returns the free space of all nodes, divided by the replicas that a new topic gets.
+/// Returns the free disk space of all nodes, divided by the replication factor of a new topic.
 pub(super) async fn free_bytes(mirrors: &Mirrors) -> Result<i64, String> {
     let image = mirrors.cluster.image();
     let admin = mirrors.cluster.own_client().await?.admin();
@@ -174,7 +177,7 @@ pub(super) async fn free_bytes(mirrors: &Mirrors) -> Result<i64, String> {
     Ok(free / replicas(mirrors).min(nodes).max(1) as i64)
 }
 
-/// Returns the replicas of a new topic, if there are enough nodes.
+/// Returns the replication factor that a new topic gets if there are enough nodes.
 pub(super) fn replicas(mirrors: &Mirrors) -> usize {
     const DEFAULT_REPLICAS: usize = 3;
     mirrors

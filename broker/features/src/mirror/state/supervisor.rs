@@ -26,9 +26,10 @@ use crate::mirror::service::MirrorPart;
 use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 
-/// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
+/// The longest pause after a slow sync pass, in intervals. Slow passes get longer pauses, so that a large source is not
+/// queried all the time.
 const LONGEST_PAUSE: u32 = 6;
-/// The kinds of findings that end with the copying.
+/// The kinds of findings that only matter while a mirror copies, and are dropped at its promotion.
 const ABOUT_COPYING: [FindingKind; 3] = [FindingKind::Source, FindingKind::Retention, FindingKind::Pattern];
 
 /// The tasks of a mirror, and the state of that mirror for which they were started.
@@ -76,7 +77,8 @@ pub async fn run(mirrors: Arc<Mirrors>) {
     }
 }
 
-/// Hands the findings that clients will notice to the controller, because no pass looks for them after the promotion.
+/// Stores in the controller those findings of a mirror that clients will notice, because no sync pass looks for them
+/// after the promotion.
 async fn keep_findings(mirrors: &Arc<Mirrors>, mirror: &Mirror) {
     let mut kept = Vec::new();
     for finding in mirrors.findings_of(mirror.uuid()) {
@@ -162,7 +164,8 @@ fn name_of(part: MirrorPart) -> &'static str {
     }
 }
 
-/// The more there is to read, the less often it is read.
+/// Returns the interval between the sync passes for one part of a mirror. It grows with the number of topics or schemas
+/// to read.
 fn interval_of(part: MirrorPart, image: &Image, mirror: &Mirror) -> Duration {
     let items = match part {
         MirrorPart::Offsets => return MIRROR_OFFSETS_INTERVAL,
@@ -173,7 +176,8 @@ fn interval_of(part: MirrorPart, image: &Image, mirror: &Mirror) -> Duration {
     MIRROR_ITEM_INTERVAL.saturating_mul(items as u32).clamp(MIRROR_STATE_INTERVAL, MIRROR_LONGEST_INTERVAL)
 }
 
-/// Consumers may move after the promotion. All else is this cluster's own from then on.
+/// Returns the parts of a mirror's state that are currently copied. After the promotion, only group offsets are,
+/// because consumers may move to this cluster later.
 fn copied_parts(mirror: &Mirror) -> &'static [MirrorPart] {
     if mirror.is_paused {
         &[]

@@ -19,7 +19,7 @@ pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
 const TIERING: &str = REMOTE_STORAGE_ENABLE.name();
 
 impl Pass<'_> {
-    /// Creates topics and partitions.
+    /// Copies the source's ACLs, and creates the topics and partitions that this cluster still lacks.
     pub(super) async fn copy_topics(&self) -> Result<(), String> {
         let client = self.source.client().await?;
         let mut listed = self.list_topics(&client).await?;
@@ -33,7 +33,7 @@ impl Pass<'_> {
         self.put_topics(&client, &listed).await
     }
 
-    /// Updates the topics that are here.
+    /// Copies the source's current settings to the topics that the mirror has already created.
     pub(super) async fn copy_settings(&self) -> Result<(), String> {
         let client = self.source.client().await?;
         let mut listed = self.list_topics(&client).await?;
@@ -62,7 +62,7 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Returns the source's topics that the mirror has to create or to keep up, sorted.
+    /// Returns the source's topics that the mirror has to create or keep in sync, sorted by name.
     pub(super) async fn list_topics(&self, client: &Client) -> Result<Vec<Topic>, String> {
         let (metadata, errors) = internal::metadata(client, None).await.map_err(|error| error.to_string())?;
         let image = self.mirrors.cluster.image();
@@ -104,7 +104,7 @@ impl Pass<'_> {
         Ok(topics)
     }
 
-    /// Whether the mirror has to create a topic of the source, or to keep it up.
+    /// Whether the mirror has to create this topic of the source, or keep it in sync.
     fn copies_topic(&self, image: &Image, name: &str) -> bool {
         if let Some(own) = self.own_topic(image, name) {
             return own.is_copied();
@@ -114,7 +114,8 @@ impl Pass<'_> {
         self.source.settings.wants_topic(name) && !new.is_copied(image, self.mirror)
     }
 
-    /// Reads the settings of topics. One whose settings are unknown is left out: our defaults might delete its records.
+    /// Reads the settings of the source's topics, and returns the topics as they should be here. A topic whose settings
+    /// cannot be read is left out, because this cluster's defaults might delete its records.
     pub(super) async fn plan_topics(&self, client: &Client, listed: &[Topic]) -> Result<Vec<SourceTopic>, String> {
         let node = self.mirrors.cluster.node();
         let image = self.mirrors.cluster.image();
@@ -170,7 +171,8 @@ impl Pass<'_> {
         Ok(planned)
     }
 
-    /// A tiered topic cannot be compacted. So its copy must not delete what the source would keep.
+    /// Adjusts the settings of a tiered copy of a compacted topic, and warns about it. A tiered topic cannot be
+    /// compacted, so the copy must keep all records that the source might keep.
     fn keep_instead_of_compacting(&self, topic: &str, settings: &mut Settings) {
         let deletes = CLEANUP_POLICY.if_set(settings).is_some_and(|policy| policy.delete);
         settings.insert(CLEANUP_POLICY.to_string(), "delete".to_owned());
@@ -186,7 +188,8 @@ impl Pass<'_> {
         self.note(Severity::Warning, FindingKind::Topic, topic, &message);
     }
 
-    /// Retention that is set on a copy has no effect at first, and is easily forgotten.
+    /// Warns of retention settings that are set only on a topic's copy. They have no effect until the promotion, and
+    /// are easily forgotten.
     fn check_retention(&self, image: &Image, topic: &str, theirs: &[ConfigEntry]) {
         let Some(own) = self.own_topic(image, topic) else { return };
         for (name, value) in image.settings(ResourceType::Topic, topic) {
@@ -207,7 +210,8 @@ impl Pass<'_> {
         image.mirrors.topic(name).map(|topic| &**topic).filter(|topic| topic.mirror == self.mirror.name)
     }
 
-    /// Whether a topic's name is free here, or belongs to the copy of this very topic.
+    /// Whether a source topic's name is unused in this cluster, or belongs to the copy of that same topic. A conflict
+    /// with another topic is recorded as a blocking finding.
     fn fits(&self, image: &Image, Topic { name, id, .. }: &Topic) -> bool {
         if let Some(own) = self.own_topic(image, name) {
             // Its partitions say that the source has created it again.
@@ -227,7 +231,8 @@ impl Pass<'_> {
     }
 }
 
-/// A source gets topic ids with an upgrade, so only two ids can tell two topics apart.
+/// Whether `own` is the copy of the source topic with this id. A nil id matches any id, because a source may get topic
+/// ids only with an upgrade.
 pub(super) fn is_same_topic(own: &MirroredTopic, source_id: uuid::Uuid) -> bool {
     own.source_uuid().is_nil() || source_id.is_nil() || own.source_uuid() == source_id
 }

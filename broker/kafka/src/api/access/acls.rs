@@ -27,7 +27,7 @@ use crate::api::request::errors::{reserve_list, unconfirmed};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-/// Returns the memory of an ACL in a response, before and after that is encoded.
+/// Estimates the memory that one ACL takes in a response, counting both its decoded and its encoded form.
 fn listed_bytes(resource_name: &str, principal: &str) -> usize {
     const FIXED_BYTES: usize = 192;
     const COPIES: usize = 3;
@@ -119,7 +119,8 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
     })
 }
 
-/// Repeats an ACL deletion that the controller performs in parts, as long as this node can list all deleted ACLs.
+/// Repeats a DeleteAcls request while the controller has deleted only a part of the matching ACLs, and merges the
+/// results. Stops early if this node lacks the memory to list more deleted ACLs in the response.
 async fn delete_remaining(
     server: &Arc<Server>,
     request: DeleteAclsRequest,
@@ -167,7 +168,7 @@ fn delete_failed(count: usize, Rejection { code, message }: Rejection) -> Delete
     DeleteAclsResponse { filter_results: vec![result; count], ..DeleteAclsResponse::default() }
 }
 
-/// Checks that ACLs are in use, and that the client may do this with them.
+/// Checks that the client has the permission for `operation` on the cluster, and that this node has ACLs enabled.
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
     context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))?;
     if !context.server.security().authorizer().has_acls() {

@@ -46,7 +46,8 @@ fn find_quotas(context: &RequestContext, request: &DescribeClientQuotasRequest) 
     Ok(found().map(|(entity, values)| entry(entity, values)).collect())
 }
 
-/// Returns the memory of an entity and its values in a response, before and after that is encoded.
+/// Estimates the memory that a quota entity and its values take in a response, counting both the decoded and the
+/// encoded form.
 fn listed_bytes(entity: &Entity) -> usize {
     const FIXED_BYTES: usize = 640;
     const COPIES: usize = 3;

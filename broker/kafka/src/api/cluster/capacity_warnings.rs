@@ -5,7 +5,8 @@ use highwater_features::server::Server;
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_services::base::memory::{self, MemoryUser};
 
-/// Returns the current capacity warnings, without the name of the node.
+/// Returns this node's current warnings about capacity, such as memory and connections. Each is a sentence that lacks
+/// its subject, the node's name.
 pub(super) fn current(server: &Server) -> Vec<String> {
     let mut warnings = Vec::new();
     warnings.extend(short_memory(server).or_else(|| closed_connections(server)).or_else(|| exceeded_request(server)));
@@ -32,8 +33,8 @@ pub(super) fn current(server: &Server) -> Vec<String> {
     warnings
 }
 
-/// Warns if the segments take nearly all the memory that they may have. It begins a little before the limit, so that
-/// the warning stays while retention frees what new segments take again.
+/// Returns a warning if the node's segments use nearly all of their memory budget. The threshold is a little below the
+/// limit, so that the warning does not flap while retention frees memory and new segments take it again.
 fn many_segments(server: &Server) -> Option<String> {
     let used = server.node().segment_use();
     if used.bytes < used.max_bytes - used.max_bytes / 16 {

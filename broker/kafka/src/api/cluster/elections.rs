@@ -92,7 +92,8 @@ pub(crate) fn elect(context: &RequestContext, request: ElectLeadersRequest, _: &
     })
 }
 
-/// Returns the outcome for each partition. One whose chosen replica does not lead yet gets the error `unfinished`.
+/// Builds the ElectLeaders response, with a result for each partition. A partition whose chosen replica is not the
+/// leader yet gets the error `unfinished`.
 fn response(node: &Node, topics: ByTopic<Choice>, unfinished: ElectionError) -> ElectLeadersResponse {
     let mut response = ElectLeadersResponse::default();
     for (topic, _, partitions) in topics {

@@ -99,7 +99,8 @@ pub(crate) fn alter(context: &RequestContext, request: AlterReplicaLogDirsReques
     context.respond(&AlterReplicaLogDirsResponse { results, ..Default::default() })
 }
 
-/// Returns whether a node has a replica, as an error code. Kafka's tool asks again while the replica is not available.
+/// Returns `ErrorCode::None` if a node has a replica of the partition, and otherwise the error to report. Kafka's tool
+/// retries while it gets REPLICA_NOT_AVAILABLE.
 fn find_replica(image: &Image, topic: &str, partition: i32, node_id: i32) -> ErrorCode {
     match image.topic(topic).and_then(|topic| image.partition(topic.id, partition)) {
         None => ErrorCode::UnknownTopicOrPartition,

@@ -17,8 +17,11 @@ use tokio::time::{Instant, timeout};
 
 use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
 
-/// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this
-/// node's image is as new as theirs, unless it is far behind: so a client that asks node after node does not go back in time.
+/// Asks the nodes for their disk usage, and returns the answers that arrive in time. They list all replicas if
+/// `of_all_replicas`, and otherwise those of moving partitions.
+///
+/// It then waits briefly until this node's image is as new as those of the nodes that answered, so that a client that
+/// asks one node after another does not see older state.
 pub(crate) async fn usage(server: &Server, of_all_replicas: bool) -> BTreeMap<i32, NodeUsage> {
     let replies = server.cluster().act(|actions| server.node().request_usage(of_all_replicas, actions));
 
@@ -39,7 +42,7 @@ pub(crate) async fn usage(server: &Server, of_all_replicas: bool) -> BTreeMap<i3
     answers
 }
 
-/// Plans the removal of a node or, without one, a balance.
+/// Plans the partition moves that remove the node `leaving` or, if that is `None`, that rebalance the cluster.
 pub(crate) async fn plan(server: &Server, leaving: Option<i32>) -> Result<Operation, Rejection> {
     Operation::Cancel(()).check(&server.image())?;
     let mut usage = NodeUsage::joined(&usage(server, true).await);

@@ -12,7 +12,8 @@ use highwater_text::terminal::escaped;
 /// Maximum number of health warnings of one kind.
 const WARNINGS: usize = 20;
 
-/// Returns the warnings about owners. Only the controller's leader returns any, so that each shows once.
+/// Returns the health warnings about the owners of subscriptions, dead letters and mirrors, with whose permissions the
+/// nodes act. Only the controller's leader returns any, so that each is shown once.
 pub(super) fn current(server: &Server) -> Vec<String> {
     let image = server.image();
     if server.node().controller().serving().is_none() {

@@ -86,7 +86,8 @@ fn node(context: &RequestContext, image: &Image, node_id: i32) -> Option<Node> {
     Some(Node { node_id, listeners: vec![listener] })
 }
 
-/// Responds that the partitions are unknown. Only the controller's is described here.
+/// Returns a DescribeQuorum response with UNKNOWN_TOPIC_OR_PARTITION for every requested partition. This API describes
+/// only the controller's partition.
 fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     let mut topics = Vec::new();
     for topic in &request.topics {

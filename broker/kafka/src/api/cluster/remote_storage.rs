@@ -18,14 +18,14 @@ use crate::api::limits::{DESCRIBED_FAILURE_CHARACTERS, REMOTE_TOPICS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
-/// What a node knows about its bucket at one moment.
+/// A snapshot of this node's tiered storage and backup state, from which DescribeRemoteStorage is answered.
 pub struct RemoteView<'a> {
     server: &'a Server,
     image: &'a Image,
     now: Timestamp,
     backup_ms: Option<u64>,
-    /// The duration of leadership to report for a partition that the tiering jobs have not seen. They see it at once,
-    /// unless they cannot run.
+    /// The leadership duration to report for a partition that the tiering tasks have not picked up yet. It is 0 while
+    /// those tasks run, because they pick up a partition at once, and otherwise the node's uptime.
     unknown_led_ms: i64,
 }
 
@@ -182,7 +182,8 @@ fn milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Truncates a failure message, because the bucket chooses part of the text, and each partition may have one.
+/// Truncates a failure message to a fixed length. Part of the text comes from the object store, and a response may have
+/// such a message for every partition.
 fn shortened(mut failure: String) -> String {
     if let Some((end, _)) = failure.char_indices().nth(DESCRIBED_FAILURE_CHARACTERS) {
         failure.replace_range(end.., "…");

@@ -46,9 +46,10 @@ pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, ac
     context.respond_exclusively(async move { operate(&own_context, &request).await.unwrap_or_else(failed) })
 }
 
-/// Lists the backups for a client that may only look, without the names of topics that it may not see.
+/// Lists the backups for a client that has only the DESCRIBE permission on the cluster. Leaves out the topics that the
+/// client may not describe.
 async fn look(context: &RequestContext, request: &RestoreBackupRequest) -> Result<RestoreBackupResponse, Rejection> {
-    /// A listing reads much of the bucket, so these clients take turns.
+    /// Lets only one such read-only client list backups at a time, because a listing reads much of the bucket.
     static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
     let cluster = Resource::Cluster;
@@ -73,7 +74,8 @@ async fn look(context: &RequestContext, request: &RestoreBackupRequest) -> Resul
     Ok(response)
 }
 
-/// It needs the same rights as DeleteTopics.
+/// Handles the RestoreBackup operation that deletes a topic without a final backup. It needs the same permissions as
+/// DeleteTopics.
 fn delete_topic(context: &RequestContext, name: String, actions: &mut Actions) -> Answer {
     let topics = vec![DeleteTopicState { name: Some(name), ..Default::default() }];
     let request = DeleteTopicsRequest { topics, timeout_ms: CONTROLLER_WAIT.as_millis() as i32, ..Default::default() };
@@ -92,7 +94,8 @@ fn delete_topic(context: &RequestContext, name: String, actions: &mut Actions) -
     })
 }
 
-/// It needs the same right as DeleteRecords.
+/// Handles the RestoreBackup operation that backs up a topic before records are deleted from it. Like DeleteRecords, it
+/// needs the DELETE permission on the topic.
 fn back_up_topic(context: &RequestContext, name: String) -> Answer {
     if let Err(code) = context.require(Operation::Delete, Resource::Topic(&name)) {
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Delete))));

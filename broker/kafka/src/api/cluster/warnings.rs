@@ -14,7 +14,7 @@ use highwater_text::terminal::escaped;
 
 use super::{capacity_warnings, owner_warnings};
 
-/// Most groups that the warnings of one kind name.
+/// Maximum number of groups that the warnings of one kind name.
 const WARNED_GROUPS: usize = 20;
 /// Maximum number of partitions that the warnings of one kind name.
 const WARNED_PARTITIONS: usize = 20;
@@ -111,7 +111,8 @@ fn other_cluster(server: &Server) -> Option<String> {
     ))
 }
 
-/// Warns if `cluster.nodes` lists too few other nodes to lead this node back to its cluster.
+/// Returns a warning if `cluster.nodes` lists too few other nodes for this node to find its cluster again after it
+/// loses its disk.
 fn lonely_list(server: &Server) -> Option<String> {
     let image = server.image();
     let own_id = server.config().node_id;

@@ -10,14 +10,17 @@ use highwater_services::security::access::Resource;
 
 use crate::api::request::rights::Rights;
 
-/// What a request does to [`LETTER_OWNER`].
+/// How a config change affects a group's [`LETTER_OWNER`], the user with whose permissions its dead letters are
+/// written.
 pub(super) enum OwnerChange {
     None,
     Set(String),
     Remove,
 }
 
-/// Checks the settings that a request gives a resource. One without a value is removed.
+/// Checks the dead letter settings in a config change of a group, and returns how the owner of its dead letters
+/// changes. A user who sets up dead letters must be allowed to write to their topic. A setting without a value is being
+/// removed.
 pub(super) fn check<'a>(
     rights: &Rights<'a>,
     kind: i8,

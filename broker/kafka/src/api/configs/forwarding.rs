@@ -55,7 +55,8 @@ pub(crate) struct ResourceName {
     pub(super) name: String,
 }
 
-/// The result for a resource that the controller has not answered.
+/// The result for one resource of a config change that this node has produced itself, without an answer from the
+/// controller.
 pub(crate) struct ResourceResult {
     pub(super) resource: ResourceName,
     pub(super) error_code: i16,
@@ -120,8 +121,8 @@ fn bucket_test<R: AlterRequest>(buckets: &Buckets, image: &Image, resources: &[R
     test
 }
 
-/// Passes the request on to the controller, and responds once this node has applied the new image. `results` is for the
-/// resources that were removed from the request.
+/// Forwards a config change to the controller, and responds once this node has applied the new image. `results` has the
+/// results of the resources that were already handled locally and removed from the request.
 fn forward<R: AlterRequest>(
     context: &RequestContext,
     mut request: R,

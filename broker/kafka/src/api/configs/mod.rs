@@ -116,7 +116,7 @@ fn is_known(kind: i8) -> bool {
     kind == BROKER_LOGGER || ResourceType::from_number(kind).is_some()
 }
 
-/// Returns the resource whose ACLs protect these settings.
+/// Maps a config resource to the ACL resource that controls access to its settings.
 fn protected(kind: ResourceType, name: &str) -> Resource<'_> {
     match kind {
         ResourceType::Topic => Resource::Topic(name),
@@ -125,7 +125,7 @@ fn protected(kind: ResourceType, name: &str) -> Resource<'_> {
     }
 }
 
-/// Returns the rejection of a resource whose settings the client may not use.
+/// Checks that the client has the permission for `operation` on the settings of a config resource.
 fn check_rights(rights: &Rights<'_>, operation: Operation, kind: ResourceType, name: &str) -> Result<(), Rejection> {
     rights.require(operation, protected(kind, name)).map_err(|code| Rejection::new(code, missing_right(operation)))
 }
@@ -225,7 +225,8 @@ fn check_broker_name(node_id: i32, name: &str) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Replaces Kafka's default among the values of a broker setting, where this node uses another one.
+/// Replaces Kafka's default in the values of a broker setting with the default that this node actually uses, if the two
+/// differ.
 fn with_default_in_force(
     context: &RequestContext,
     image: &Image,
@@ -293,7 +294,8 @@ fn unless_secret(def: &ConfigDef, value: Option<String>) -> Option<String> {
     if def.is_sensitive() { None } else { value }
 }
 
-/// Returns the rejection of a resource whose settings the client may not change. The controller rejects unknown types.
+/// Returns an authorization error if the client may not change the settings of a resource. Returns `None` for an
+/// unknown resource type, which the controller rejects.
 fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<Rejection> {
     check_rights(rights, Operation::AlterConfigs, ResourceType::from_number(kind)?, name).err()
 }
@@ -342,7 +344,7 @@ fn listed_types(version: i16, request: &ListConfigResourcesRequest) -> Vec<i8> {
     kinds.into_iter().collect()
 }
 
-/// Names a resource by the number of its type.
+/// Formats a config resource as `TYPE:NAME`, such as `topic:orders`. `kind` is Kafka's number of the resource type.
 fn config_resource(kind: i8, name: &str) -> String {
     let kind = match kind {
         2 => "topic",

@@ -26,7 +26,8 @@ pub(super) type GroupsByCoordinator = BTreeMap<i32, Vec<String>>;
 #[derive(Default)]
 pub(super) struct Origins(BTreeMap<String, Option<Origin>>);
 
-/// Returns the groups of a request whose coordinators have to be asked.
+/// Returns the groups in a DescribeConfigs request whose coordinators have to be asked which kind of client created
+/// them, since that decides their default settings.
 pub(super) fn groups_to_ask_about(context: &RequestContext, request: &DescribeConfigsRequest) -> GroupsByCoordinator {
     let image = context.server.image();
     let mut groups = GroupsByCoordinator::new();
@@ -79,7 +80,8 @@ impl Origins {
     }
 }
 
-/// Asks a coordinator until it answers.
+/// Asks the coordinator of a `__consumer_offsets` partition which kind of client created these groups. Retries until it
+/// answers.
 async fn ask(server: &Server, partition: i32, ids: &[String]) -> GroupsResponse {
     loop {
         let request = GroupsRequest { partition, origins_of: ids.to_vec(), ..GroupsRequest::default() };

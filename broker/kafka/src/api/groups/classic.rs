@@ -50,8 +50,8 @@ pub(crate) fn join(context: &RequestContext, request: JoinGroupRequest, actions:
     })
 }
 
-/// Shortens a client's name. It may be as long as any string of the protocol, and the member id made from it must fit,
-/// too.
+/// Truncates a client's name for use as the prefix of a member id. The name may be as long as the protocol allows for a
+/// string, and the member id must stay within that limit too.
 fn prefix(name: &str) -> &str {
     &name[..name.floor_char_boundary(MAX_PREFIX_BYTES)]
 }

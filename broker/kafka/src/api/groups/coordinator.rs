@@ -32,7 +32,7 @@ const BATCHED: i16 = 4;
 const GROUP: i8 = 0;
 /// Key type of transactional ids.
 const TRANSACTION: i8 = 1;
-/// Key type with which the brokers of Kafka find the coordinator that stores a queue.
+/// The FindCoordinator key type with which Apache Kafka's brokers look up the share coordinator of a share partition.
 const SHARE: i8 = 2;
 /// How long a request waits until the topic that it created has leaders.
 const CREATE_WAIT: Duration = Duration::from_secs(5);
@@ -53,7 +53,8 @@ pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _:
     })
 }
 
-/// Returns the topic of the coordinators if it does not exist yet, and the client may see one of those it asks for.
+/// Returns the name of the internal coordinator topic that a FindCoordinator request needs, if it does not exist yet
+/// and the client may describe at least one of the requested keys.
 fn missing_topic(context: &RequestContext, request: &FindCoordinatorRequest) -> Option<&'static str> {
     let image = context.server.image();
     let topic = coordinator_topic(request.key_type).filter(|topic| image.topic(topic).is_none())?;
@@ -63,7 +64,7 @@ fn missing_topic(context: &RequestContext, request: &FindCoordinatorRequest) -> 
     may_see_any.then_some(topic)
 }
 
-/// Returns what ACLs protect a coordinator with.
+/// Returns the ACL resource for a FindCoordinator key: a transactional id or a group.
 fn resource(key_type: i8, key: &str) -> Resource<'_> {
     if key_type == TRANSACTION { Resource::TransactionalId(key) } else { Resource::Group(key) }
 }
@@ -201,8 +202,11 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
     Ok(Coordinator { node_id, host: listener.host.clone(), port: i32::from(listener.port), ..Coordinator::default() })
 }
 
-/// Returns another replica's node to try during an election, or while this node is cut off. If it does not lead, it says so, and
-/// clients ask again. An error here would be worse: after three, librdkafka waits forever to commit a transaction's offsets.
+/// Returns the node of another replica to report as the coordinator during an election, or while this node is isolated.
+/// If that node is not the leader, it answers with an error, and clients look up the coordinator again.
+///
+/// Returning an error here would be worse: after three errors, librdkafka waits forever to commit a transaction's
+/// offsets.
 fn substitute(server: &Server, image: &Image, topic: Uuid, partition: i32) -> Option<i32> {
     let is_offline = has_majority(server, image, Uuid::nil(), 0) && !has_majority(server, image, topic, partition);
     if is_offline {

@@ -122,7 +122,8 @@ fn retain_visible(context: &RequestContext, queues: &mut Vec<ReportedQueue>) {
     queues.retain(|queue| rights.may(Operation::Describe, Resource::Topic(&queue.topic)));
 }
 
-/// Returns the lag of each queue with the records that are backing off, or -1 if its leader does not say.
+/// Returns the depth of each queue: its lag plus the records that are backing off after a failed attempt. The depth is
+/// -1 if the partition's leader does not report the lag.
 async fn depths(server: &Arc<Server>, queues: Vec<ReportedQueue>) -> Vec<QueueDepth> {
     let positions = queues.iter().flat_map(queue_positions).collect();
     let lags = Lags::fetch(server, positions).await;

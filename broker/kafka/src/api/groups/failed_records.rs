@@ -61,7 +61,8 @@ fn submit(
     waiting
 }
 
-/// Returns the ranges of a queue, if the client may see its group and its topic.
+/// Returns the failed record ranges of a queue, or none if the client may not describe its group and its topic. The
+/// reasons are included only if the client may read the topic.
 fn visible_ranges(rights: &Rights<'_>, report: &ReportedFailures) -> Vec<DescribedFailedRange> {
     let topic = || Resource::Topic(&report.topic);
     if !rights.may(Operation::Describe, Resource::Group(&report.group)) || !rights.may(Operation::Describe, topic()) {

@@ -63,7 +63,8 @@ impl Lags {
         self.at(server, &by_id(image, position)?)
     }
 
-    /// Returns the lag from where the member began to read.
+    /// Returns a group's lag in a partition without a committed offset, counted from the offset at which its member
+    /// began to read.
     pub fn of_uncommitted(&self, server: &Server, image: &Image, partition: &UncommittedPartition) -> Option<Lag> {
         self.at(server, &start_of_member(image, partition)?)
     }
@@ -72,7 +73,8 @@ impl Lags {
         server.node().lag_at(position).or_else(|| self.0.get(position).copied())
     }
 
-    /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
+    /// Returns a queue's lag: the number of unfinished records, without delayed records that are not due yet, and the
+    /// age of the record at its start offset.
     pub fn of_queue(&self, server: &Server, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
         let mut lags = queue_positions(queue).map(|position| self.of(server, image, position));
         // A queue that has not begun has no position. The inner `None` is a lag that is unknown.
@@ -91,7 +93,8 @@ pub fn offset_position(offset: &ReportedOffset) -> Position<'_> {
     (&offset.topic, offset.partition, offset.committed, None)
 }
 
-/// Returns the start offset of a queue, if it has one, and its end if that differs.
+/// Returns the positions needed to measure a queue's lag: its start offset if it has one, and its end offset if that
+/// differs.
 pub fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'_>> {
     let offsets = [(queue.start >= 0).then_some(queue.start), (queue.end != queue.start).then_some(queue.end)];
     let term = (queue.leader_epoch > 0).then_some(queue.leader_epoch);

@@ -103,18 +103,20 @@ fn check_group(context: &RequestContext, operation: Operation, group_id: &str) -
     if group_id.is_empty() { Err(ErrorCode::InvalidGroupId) } else { Ok(()) }
 }
 
-/// Checks that the replies for a request of many groups still fit. Clients ask again for the groups that are left.
+/// Checks that there is enough memory to add another group to a response. If not, returns a retriable error, so that
+/// the client asks again for the remaining groups.
 fn check_growth(growth: &mut Growth) -> Result<(), ErrorCode> {
     growth.check().map_err(|_| ErrorCode::CoordinatorLoadInProgress)
 }
 
-/// Returns the groups of a request without those that it repeats.
+/// Removes duplicate groups from the list in a request, and keeps the first occurrence of each.
 fn distinct<T>(groups: Vec<T>, id: impl Fn(&T) -> String) -> impl Iterator<Item = T> {
     let mut seen = BTreeSet::new();
     groups.into_iter().filter(move |group| seen.insert(id(group)))
 }
 
-/// Holds back the answer to a heartbeat whose group waits for memory. Java's client would repeat it hundreds of times a second.
+/// Delays a heartbeat response with COORDINATOR_LOAD_IN_PROGRESS, which a member gets while its group waits for memory.
+/// Otherwise the Java client would retry hundreds of times a second.
 async fn pace_waiting_member(error_code: i16) {
     if error_code == ErrorCode::CoordinatorLoadInProgress.number() {
         tokio::time::sleep(WAITING_MEMBER_PAUSE).await;

@@ -57,7 +57,7 @@ pub(crate) fn commit(context: &RequestContext, request: OffsetCommitRequest, act
         .respond_later(async move { OffsetCommitResponse { topics: topics.await, ..OffsetCommitResponse::default() } })
 }
 
-/// TxnOffsetCommit: the offsets count once the transaction is committed.
+/// Handles TxnOffsetCommit. The offsets take effect only when the transaction is committed.
 pub(crate) fn commit_in_transaction(
     context: &RequestContext,
     request: TxnOffsetCommitRequest,
@@ -201,7 +201,7 @@ fn is_valid_index(index: i32, count: usize) -> bool {
     usize::try_from(index).is_ok_and(|index| index < count)
 }
 
-/// Lists each topic and each partition once.
+/// Merges the results of an offset commit, so that the response lists each topic and each partition only once.
 fn merge_results(topics: Vec<OffsetCommitResponseTopic>) -> Vec<OffsetCommitResponseTopic> {
     let all = topics.into_iter().flat_map(|topic| {
         let name = topic.name;
@@ -323,7 +323,8 @@ async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFe
     response
 }
 
-/// Whether the node can keep a response until its client has read it. Only the metadata of offsets makes one large.
+/// Returns whether the node has the memory to hold an OffsetFetch response until the client has read it. Only the
+/// metadata strings of the offsets count, since nothing else makes such a response large.
 fn fits_into_memory(response: &OffsetFetchResponseGroup) -> bool {
     let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
     let bytes = partitions.filter_map(|partition| partition.metadata.as_ref()).map(String::len).sum();
@@ -445,7 +446,7 @@ fn take_undeletable(rights: &Rights<'_>, topic: &mut OffsetDeleteRequestTopic) -
     OffsetDeleteResponseTopic { name: topic.name.clone(), partitions }
 }
 
-/// Lists each topic and each partition once.
+/// Merges the results of an OffsetDelete request, so that the response lists each topic and each partition only once.
 fn merge_deletions(topics: impl Iterator<Item = OffsetDeleteResponseTopic>) -> Vec<OffsetDeleteResponseTopic> {
     let all = topics.flat_map(|topic| {
         let name = topic.name;

@@ -7,7 +7,7 @@ use highwater_protocol::message::offset_commit_response::OffsetCommitResponseTop
 
 use crate::api::request::{RequestContext, changes};
 
-/// Reports the offsets that a reset has set, in one change for each topic.
+/// Writes the offsets that a reset of a group has set to the audit log, with one entry for each topic.
 pub(super) fn report(
     context: &RequestContext,
     group: &str,

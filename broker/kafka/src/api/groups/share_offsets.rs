@@ -237,7 +237,8 @@ fn may_read(context: &RequestContext, topic: &str) -> bool {
 }
 
 impl ChangeRequest for AlterShareGroupOffsetsRequest {
-    /// One change for the partitions of a topic that have the same outcome.
+    /// Returns the changes for the audit log. The partitions of a topic that have the same outcome are combined into
+    /// one change.
     fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| {
             all.responses.iter().flat_map(|topic| {

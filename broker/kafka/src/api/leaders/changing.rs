@@ -11,8 +11,8 @@ use uuid::Uuid;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::RequestContext;
 
-/// Waits for a partition's new leader, which may be this node. A client that got its error earlier would find no
-/// leader, pause, and retry.
+/// Waits up to `until` for a partition's new leader, which may be this node. Without this wait, a client would get its
+/// error while there is no leader yet, and would back off before it retries.
 pub(crate) async fn new_leader(
     server: &Server,
     name: &str,
@@ -38,8 +38,10 @@ fn available_leader(node: &Node, topic: Uuid, partition: i32) -> Option<Leader> 
     is_available.then_some(leader)
 }
 
-/// Waits until stopping nodes have transferred leadership of these partitions, as far as other nodes can take over.
-/// Returns `None` if no node is stopping. A client that is sent to a stopping node may retry only after a second.
+/// Returns a future that waits briefly until nodes that are shutting down have transferred the leadership of these
+/// partitions, as far as other nodes can take over. Returns `None` if no node is shutting down.
+///
+/// A client that is sent to a node that is shutting down may retry only after a second.
 pub(crate) fn leadership_transfers(
     server: &Server,
     partitions: impl Iterator<Item = (Uuid, i32)>,

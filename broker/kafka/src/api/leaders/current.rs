@@ -63,8 +63,10 @@ impl PartitionLeader {
         }
     }
 
-    /// A partition without a leader still has an epoch, as in Kafka. With -1, librdkafka would forget the epoch that it
-    /// knows. It would then validate its position in the middle of a fetch, and could skip records.
+    /// Returns the state of a partition without a leader. As in Kafka, it keeps the last leader epoch.
+    ///
+    /// With an epoch of -1, librdkafka would forget the epoch that it knows. It would then validate its position in the
+    /// middle of a fetch, and could skip records.
     fn unavailable(last_epoch: LeaderEpoch) -> Self {
         Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: last_epoch.0, behind: Vec::new() }
     }

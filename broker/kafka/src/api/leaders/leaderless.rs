@@ -13,7 +13,8 @@ pub(crate) fn has_majority(server: &Server, image: &Image, topic: Uuid, partitio
         .is_some_and(|partition| partition.has_majority(|node_id| server.node().is_alive(node_id)))
 }
 
-/// Returns the first live replica with a complete log. It can continue alone if an operator allows that.
+/// Returns the partition's first replica that is on a live node and is not still being added. If an operator allows it,
+/// the partition can continue with this replica alone.
 pub(crate) fn recoverable_replica(server: &Server, partition: &Partition) -> Option<ReplicaId> {
     let mut complete = partition.replicas.iter().filter(|replica| !partition.joining.contains(&replica.raft_id));
     complete.find(|replica| server.node().is_alive(replica.node_id)).copied()

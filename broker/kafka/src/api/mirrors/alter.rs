@@ -83,7 +83,8 @@ async fn operate(
     }
 }
 
-/// Returns the operation, if the request has only the fields that it takes.
+/// Returns the operation of an AlterMirrors request. Fails if it is unknown, or if the request's topics and settings do
+/// not suit it.
 fn operation(request: &AlterMirrorsRequest) -> Result<MirrorOperation, String> {
     use MirrorOperation::{Alter, Create, Delete, Resync};
 
@@ -144,7 +145,8 @@ async fn resume(server: &Arc<Server>, request: &AlterMirrorsRequest, mirror: &Mi
     apply(server, request, mirror, Action::Put(Mirror { revision: mirror.revision + 1, ..mirror.clone() })).await
 }
 
-/// Deletes topics here, and creates them again, as the mirror does with any topic that it lacks.
+/// Deletes mirrored topics in this cluster and creates them again, so that the mirror copies them from the source like
+/// any topic that is missing here.
 async fn resync(server: &Arc<Server>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
     let source = Source::new(server.mirrors(), mirror).map_err(nothing_deleted)?;
     if mirror.is_paused {

@@ -19,7 +19,7 @@ use crate::api::request::rights::Rights;
 /// Longest member id, in bytes: a UUID with hyphens.
 const MAX_MEMBER_ID_BYTES: usize = 36;
 
-/// What a share consumer says about the offsets from `first` to `last`.
+/// A share consumer's acknowledgement of the offsets from `first` to `last`.
 pub(super) struct AcknowledgedRange {
     pub(super) first: i64,
     pub(super) last: i64,
@@ -31,7 +31,8 @@ pub(super) struct AcknowledgedRange {
 /// durable.
 pub(super) struct Acknowledgements(BTreeMap<PartitionId, BoxFuture<'static, Result<(), QueueError>>>);
 
-/// Checks who sends a request. Returns the group and the member.
+/// Checks that the client may use the share group, and that its member id is valid. Returns the group id and the member
+/// id.
 pub(super) fn check_member<'a>(
     rights: &Rights<'_>,
     group: Option<&'a str>,
@@ -42,7 +43,7 @@ pub(super) fn check_member<'a>(
     group.zip(member).ok_or_else(|| invalid(format!("a member id has 1 to {MAX_MEMBER_ID_BYTES} characters")))
 }
 
-/// Explains an error of a share session.
+/// Returns the error for a share session's error code, with a message that says what to do.
 pub(super) fn session_error(code: ErrorCode) -> QueueError {
     let message = match code {
         ErrorCode::ShareSessionLimitReached => "this node has group.share.max.share.sessions sessions: try again later",
@@ -52,8 +53,8 @@ pub(super) fn session_error(code: ErrorCode) -> QueueError {
     QueueError::new(code, message)
 }
 
-/// Returns `None` unless `code` says that the leader has changed. Then waits for the new one, and returns its node and its epoch,
-/// or -1 for both if there is none by `until`.
+/// Returns the leader to report with a partition's error, or `None` if `code` does not indicate a leader change. Waits
+/// for the new leader, and returns its node id and epoch, or -1 for both if there is none by `until`.
 pub(super) async fn leader_for(
     context: &RequestContext,
     (topic_id, partition): PartitionId,

@@ -26,7 +26,7 @@ use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
 
-/// The acquire mode in which MaxRecords is exact.
+/// The `record_limit` acquire mode of ShareFetch, in which MaxRecords is a strict limit.
 const RECORD_LIMIT: i8 = 1;
 /// The errors of a partition that the next ShareFetch would get, too.
 const LASTING_ERRORS: [ErrorCode; 4] = [

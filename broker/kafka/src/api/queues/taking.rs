@@ -44,7 +44,8 @@ pub(super) struct Takings {
     pub(super) is_isolated: bool,
     pub(super) throttle_time_ms: i32,
     empty: Vec<EmptyQueue>,
-    /// Whether the group's watch waits at further empty queues on behalf of this request.
+    /// Whether some empty queues are monitored by the group's shared watch instead of by this request, which can
+    /// therefore wait for them too.
     is_watching: bool,
 }
 
@@ -147,7 +148,8 @@ impl Taking<'_> {
         Ok(takings)
     }
 
-    /// Returns the partitions that may have records or an error. Each call starts at another one, so that none starves.
+    /// Returns the partitions that may have records or an error, skipping those that the group's watch knows to be
+    /// empty. Each call rotates the list, so that no partition starves.
     fn worth_a_look(&self, rights: &Rights<'_>, watch: Option<&Watch>) -> Vec<PartitionId> {
         let mut partitions = Vec::new();
         for of_topic in self.partitions.chunk_by(|left, right| left.0 == right.0) {

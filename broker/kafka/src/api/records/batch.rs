@@ -16,11 +16,12 @@ use highwater_protocol::records::stream::RecordStream;
 use super::decompression_budget;
 use super::record_check::{BatchError, RecordCheck};
 
-/// Bytes that may be decompressed on a thread that serves sockets. This takes about a millisecond.
+/// The maximum number of bytes of a batch that are decompressed directly on a network thread. This takes about a
+/// millisecond.
 pub(super) const INFLATED_HERE: usize = 1 << 20;
 /// A compressed batch above this size hardly ever stays within [`INFLATED_HERE`].
 const COMPRESSED_HERE: usize = INFLATED_HERE / 4;
-/// Bytes that may be decompressed in one turn of a producer on a thread for heavy work.
+/// The maximum number of bytes that are decompressed in one time slice of a producer on a thread for heavy work.
 const INFLATED_PER_JOB: usize = 64 << 20;
 
 /// How much work [`prepare`] may do.
@@ -28,7 +29,8 @@ const INFLATED_PER_JOB: usize = 64 << 20;
 pub(super) enum WorkLimit {
     /// Only work that takes about as long as the rest of a request.
     Small,
-    /// All work for a batch whose records are no larger than clients usually make them.
+    /// One time slice on a thread for heavy work, which is enough for any batch of the size that clients usually
+    /// produce.
     Usual,
     /// All work that is necessary.
     Unlimited,
@@ -47,7 +49,8 @@ pub(super) enum PreparedBatch {
     Heavy(BytesMut, BatchHeader),
 }
 
-/// Prepares a batch whose header and CRC are checked.
+/// Prepares a produced batch for the log: validates its records, corrects their offsets, and recompresses it if the
+/// topic requires another codec. Its header and CRC must have been checked already.
 pub(super) fn prepare(
     mut batch: BytesMut,
     mut header: BatchHeader,
@@ -113,7 +116,7 @@ pub(super) fn memory_needed(config: &TopicConfig) -> usize {
     }
 }
 
-/// Checks the records of a batch, and counts the work in the turn of this thread.
+/// Validates the records of a batch, and charges the decompressed bytes to this thread's decompression budget.
 fn check_records(
     batch: &[u8],
     header: &BatchHeader,

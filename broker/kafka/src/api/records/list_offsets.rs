@@ -165,7 +165,8 @@ fn requested_partitions(request: &ListOffsetsRequest) -> impl Iterator<Item = (&
     request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.name.as_str(), partition)))
 }
 
-/// Returns the first version that knows a special timestamp.
+/// Returns the first version of ListOffsets that supports a special timestamp value, such as that for the record with
+/// the highest timestamp.
 fn first_version(timestamp: i64) -> i16 {
     match timestamp {
         MAX_TIMESTAMP => 7,

@@ -15,11 +15,12 @@ const NAMED_RECORDS: usize = 100;
 /// Maximum number of headers in a batch. A megabyte may decompress to billions of empty ones, which take a minute to
 /// read.
 const BATCH_HEADERS: usize = 1 << 27;
-/// Times of delivery below this one, in 2001, are meant as seconds, as a duration, or as the digits of a date.
+/// The smallest plausible delivery time in milliseconds since the Unix epoch, a date in 2001. Smaller positive values
+/// are rejected, because they are probably seconds, a duration, or the digits of a date.
 const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
 const NO_TIMESTAMP: i64 = -1;
 
-/// What the records of a valid batch have shown.
+/// The findings from validating the records of a well-formed batch.
 pub(super) struct RecordCheck {
     /// The highest timestamp, and at least -1.
     pub(super) newest: i64,
@@ -48,7 +49,7 @@ impl RecordCheck {
         stream.with_header_limit(headers).with_short_numbers()
     }
 
-    /// Reads a stream to its end.
+    /// Reads and validates all records of a batch from a stream, and returns the findings.
     pub(super) fn of(
         stream: &mut RecordStream<'_>,
         header: &BatchHeader,

@@ -40,7 +40,8 @@ impl<'a> Validator<'a> {
         Self { context, is_current: None }
     }
 
-    /// Returns the objection to the first record that fails validation, if any does.
+    /// Validates the records of a batch against the topic's schemas. Returns the reason for rejecting the first record
+    /// that fails, if any does.
     pub(super) async fn check(
         &mut self,
         topic: &Arc<str>,

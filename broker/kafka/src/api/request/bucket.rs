@@ -11,7 +11,7 @@ use highwater_services::bucket::{Buckets, Choice};
 use super::{Answer, RequestContext};
 use crate::api::limits::BUCKET_TEST_WAIT;
 
-/// A setting that a request gives a value.
+/// A setting of a resource, and the new value that a request gives it.
 pub(crate) struct NewSetting<'a> {
     pub(crate) resource_type: i8,
     pub(crate) resource: &'a str,
@@ -35,7 +35,8 @@ pub(crate) struct Rejected {
 }
 
 impl BucketTest {
-    /// Adds a setting of the resource at a position. Positions must not decrease.
+    /// Records a new setting of the resource at `position` in the request, and schedules the access test if the setting
+    /// changes the bucket or turns on tiering. Positions must not decrease from call to call.
     pub(crate) fn add(&mut self, buckets: &Buckets, image: &Image, position: usize, setting: &NewSetting<'_>) {
         let value = setting.value.trim();
         let choice = match (ResourceType::from_number(setting.resource_type), setting.name) {
@@ -59,7 +60,8 @@ impl BucketTest {
         self.resources.push(position);
     }
 
-    /// Adds a resource whose `remote.bucket` is removed, so that the node's own may come into force.
+    /// Records that the resource at `position` removes `remote.bucket`. Schedules the access test if the bucket from
+    /// the node's own configuration takes effect as a result.
     pub(crate) fn add_unset(&mut self, buckets: &Buckets, position: usize, resource_type: i8, resource: &str) {
         let is_cluster = ResourceType::from_number(resource_type) == Some(ResourceType::Broker) && resource.is_empty();
         let Some(url) = buckets.own_url() else { return };

@@ -194,7 +194,7 @@ pub(crate) fn topic_resource(name: &str) -> String {
     format!("topic:{name}")
 }
 
-/// Returns settings without the values of secrets, and of settings that do not exist.
+/// Formats settings as `name=value` for the audit log. The values of secrets and of unknown settings are hidden.
 pub(crate) fn settings<'a>(all: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> String {
     let mut texts = Vec::new();
     for (name, value) in all {

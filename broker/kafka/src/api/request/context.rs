@@ -52,7 +52,8 @@ pub(crate) enum Answer {
     Exclusive(Pin<Box<dyn Future<Output = Response> + Send>>),
 }
 
-/// What a handler knows about a request beside its body. Responses that come later keep it, so it is shared.
+/// The context of a request that its handler needs besides the body, such as the client and the API version. It is
+/// reference-counted, because deferred responses keep it.
 #[derive(Clone)]
 pub(crate) struct RequestContext(Arc<RequestParts>);
 
@@ -60,10 +61,10 @@ pub(crate) struct RequestParts {
     pub(crate) server: Arc<Server>,
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
-    /// The client's id, as configured there.
+    /// The `client.id` from the request header.
     pub(crate) client_id: Option<String>,
     pub(crate) client: RemoteClient,
-    /// Who the client is.
+    /// The client's authenticated session.
     pub(crate) session: Arc<Session>,
     /// Pauses reading from the client's connection, to enforce quotas.
     pub(super) mute: Arc<Mute>,
@@ -120,7 +121,7 @@ impl RequestContext {
         }))
     }
 
-    /// Returns the client, if ACLs limit what it may do.
+    /// Returns the client's session, or `None` if ACLs do not restrict this client.
     pub(crate) fn limited_client(&self) -> Option<Arc<Session>> {
         self.is_limited.then(|| Arc::clone(&self.session))
     }
@@ -134,7 +135,7 @@ impl RequestContext {
         Requester { session: &self.session, client_id: self.client_id.as_deref().unwrap_or_default(), key: self.key }
     }
 
-    /// Lets a replica remember where this connection began to read.
+    /// Records the offset of this connection's first fetch in a replica's `first_fetches`.
     pub(crate) fn note_fetch(&self, first_fetches: &FirstFetches, offset: Offset) {
         // Each connection has its own, and drops it at its end.
         let connection = Arc::downgrade(&self.mute);
@@ -152,8 +153,8 @@ impl RequestContext {
         CallerId::new(self.session.user(), (self.key.number(), &self.client_id), self.client.connection.number)
     }
 
-    /// Waits for the memory of a response, unless that is small or has some already. Only the future of a response may call this: it
-    /// runs when its response is the next to be written.
+    /// Waits until memory for the response is reserved, unless the response is small or already has a reservation. Only
+    /// the response's future may call this, because that runs when its response is the next to be written.
     pub(crate) async fn reserve_response(&self, bytes: usize) {
         if bytes > READ_BYTES && self.response_memory.lock().is_none() {
             let memory = self.server.limits().budget().responses.take(self.response_caller_id(), bytes).await;
@@ -161,8 +162,8 @@ impl RequestContext {
         }
     }
 
-    /// Like [`Self::reserve_response`] for a response that can be made smaller. It waits only for a part of the memory, and returns how
-    /// many bytes it may have.
+    /// Like [`Self::reserve_response`], for a response that can be made smaller. It waits only for a minimum amount of
+    /// memory, takes the rest if it is free, and returns how many bytes the response may have.
     pub(crate) async fn reserve_response_up_to(&self, bytes: usize) -> usize {
         self.reserve_response(bytes.min(LEAST_RESPONSE_BYTES)).await;
         let mut memory = self.response_memory.lock();
@@ -291,7 +292,8 @@ impl RequestContext {
         }))
     }
 
-    /// Encodes a response that counts in the pool of responses until it is sent.
+    /// Encodes a response, and attaches `memory` to it, resized to its length. The response then counts against the
+    /// memory budget for responses until it is sent.
     fn encode_counted<M: Message>(&self, body: &M, mut memory: Permit) -> Response {
         let response = self.encode(body, Vec::new());
         memory.resize(response.len());

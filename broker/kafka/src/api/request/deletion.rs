@@ -108,7 +108,8 @@ fn named_topics(request: &DeleteTopicsRequest) -> Vec<(Option<String>, Uuid)> {
     named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect()
 }
 
-/// Removes a topic whose last backup has failed from a request, and returns its result.
+/// Removes a topic from a DeleteTopics request because its final backup has failed, and returns the error result for
+/// that topic.
 fn keep(
     request: &mut DeleteTopicsRequest,
     topic_id: Uuid,
@@ -183,7 +184,8 @@ fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest)
     denied
 }
 
-/// Whether to deny the deletion of a name. A client that may see the name learns instead that no topic has it.
+/// Returns whether deleting the topic with this name gets an authorization error. If the topic does not exist and the
+/// client may describe the name, it gets the error for an unknown topic instead.
 fn is_name_denied(rights: &Rights<'_>, name: &str) -> bool {
     if rights.may(Operation::Describe, Resource::Topic(name)) {
         return rights.image.topic(name).is_some() && !may_delete(rights, name);

@@ -45,7 +45,7 @@ impl RightsChecked {
     }
 }
 
-/// Says which right a client lacks.
+/// Returns the error message that names the permission that a client lacks.
 pub(crate) fn missing_right(operation: Operation) -> String {
     format!("the client lacks the permission {operation}")
 }
@@ -65,7 +65,7 @@ pub(crate) struct AllowedTopic<'a> {
 }
 
 impl AllowedTopic<'_> {
-    /// Returns one of its partitions, for reading.
+    /// Returns this node's replica of one of the topic's partitions, for reading.
     pub(crate) fn partition(self, partition: i32) -> Result<Arc<dyn Partition>, ErrorCode> {
         self.check_partition(partition)?;
         self.node.partition(self.topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)

@@ -18,7 +18,7 @@ pub(crate) struct ApiRoute {
     pub(crate) handle: fn(&RequestContext, Reader, &mut Actions) -> Result<Answer, DecodeError>,
 }
 
-/// The rights that a handler may ask for. Some need only one of them.
+/// The permissions that a request's handler may check. Some handlers require only one of those listed.
 pub(crate) type Needs = &'static [(Operation, ResourceType)];
 
 /// The signature of all handlers.

@@ -30,8 +30,8 @@ impl RequestContext {
         self.measure(key, used).map_or(0, |standing| self.slow_down(key, standing.wait))
     }
 
-    /// Charges the client for the processor time of its request, which has taken some until now, and may take more until its
-    /// response is ready.
+    /// Charges the CPU time of a request to the client's request quota: `taken` at once, and any further time while the
+    /// response is computed.
     pub(crate) fn charge_time(&self, answer: Answer, taken: Duration) -> Answer {
         let Some(standing) = self.measure(QuotaKey::RequestPercentage, percent(taken)) else { return answer };
         self.slow_down(QuotaKey::RequestPercentage, standing.wait);
@@ -55,8 +55,11 @@ impl RequestContext {
         }
     }
 
-    /// Charges the client for partitions that it wants to create or delete. If it had used more than its quota before, returns
-    /// the time after which it may try again, in ms. Clients that do not know the error are slowed down instead.
+    /// Charges partitions that the client wants to create or delete to its controller mutation quota. If the quota was
+    /// already exceeded, returns the throttle time in ms instead, and the request has to be rejected.
+    ///
+    /// Requests with a version below `first_with_error` do not support that error, so their connection is throttled
+    /// instead.
     pub(crate) fn reject_mutations(&self, partitions: usize, first_with_error: i16) -> Option<i32> {
         if partitions == 0 {
             return None;

@@ -29,7 +29,8 @@ const WITH_TYPES: i16 = 5;
 const MIRRORED: &str = "mirrored";
 /// How far a client's clock may be ahead.
 const CLOCK_SKEW_MS: i64 = 60_000;
-/// Smaller numbers would be times before 2001, and are meant as offsets, years or dates.
+/// The smallest number that is accepted as a start time. Smaller numbers would be times before 2001, and are probably
+/// meant as offsets, years or dates.
 const EARLIEST_TIME_NUMBER: u64 = 1_000_000_000;
 
 /// What a coordinator says about the name of a group.
@@ -150,7 +151,7 @@ async fn offsets(
     Ok(starts.iter().zip(ends).map(|(start, end)| if start.offset < 0 { end.offset } else { start.offset }).collect())
 }
 
-/// Returns the same query for each partition of the topics.
+/// Returns an offset lookup at `start` for each partition of the topics.
 fn offset_queries(topics: &[&Arc<Topic>], start: StartFrom) -> Vec<(String, i32, StartFrom)> {
     let mut queries = Vec::new();
     for topic in topics {

@@ -49,7 +49,8 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest,
     })
 }
 
-/// `denied` has the responses for the topics that were removed from the request.
+/// Forwards a CreateTopics request to the controller, if its timeout and the client's quota allow that. `denied` has
+/// the results for the topics that were already removed from the request.
 fn create(
     context: &RequestContext,
     request: CreateTopicsRequest,

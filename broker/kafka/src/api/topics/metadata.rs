@@ -80,7 +80,8 @@ fn answer_after_transfers(context: &RequestContext, request: MetadataRequest) ->
     })
 }
 
-/// Charges the client for new topics. Above its quota they stay unknown, and the client asks again.
+/// Charges automatically created topics to the client's mutation quota, and returns whether it allows them. If not, the
+/// topics are reported as unknown, and the client asks again.
 fn fits_quota(context: &RequestContext, topics: usize) -> bool {
     let partitions = context.server.node().setting(NUM_PARTITIONS).unsigned_abs() as usize;
     context.reject_mutations(topics.saturating_mul(partitions), 0).is_none()
@@ -135,14 +136,14 @@ fn create_and_answer(
     })
 }
 
-/// Returns the topics that the limits of their prefixes do not allow.
+/// Returns the names of the topics that the controller has refused to create because of a prefix limit.
 fn rejected_by_limits(image: &Image, created: &CreateTopicsResponse) -> BTreeSet<String> {
     let rejected = created.topics.iter().filter(|topic| topic.error_code == ErrorCode::PolicyViolation.number());
     rejected.map(|topic| topic.name.clone()).filter(|name| image.limits.of_topic(name).next().is_some()).collect()
 }
 
-/// Responds from the current image. Requests for many partitions count as broad, because clients that have lost a
-/// node all ask at once.
+/// Answers a Metadata request from the current image. A response with many partitions is computed off the network
+/// threads and shared between equal requests, because all clients that have lost a node ask at once.
 fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest) -> Answer {
     if requested_partitions(image, &request, context.version).nth(broad_requests::BROAD).is_none() {
         return context.respond(&answer(context, image, &request));
@@ -320,7 +321,7 @@ fn find_topic<'a>(rights: &Rights<'a>, request: &MetadataRequest, name: &str) ->
     })
 }
 
-/// Returns `None` if the topic is not listed yet.
+/// Describes a topic for a Metadata response. Returns `None` if the topic is new and still omitted from Metadata.
 fn describe_topic(server: &Server, listing: &Listing, topic: &Topic) -> Option<MetadataResponseTopic> {
     let partitions = listing.partitions(topic)?;
     Some(MetadataResponseTopic {

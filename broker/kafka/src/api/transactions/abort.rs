@@ -6,8 +6,8 @@ use highwater_protocol::error_code::ErrorCode;
 use super::ask;
 use crate::api::request::{RequestContext, changes};
 
-/// An InitProducerId that has found a transaction open. It is reported when it is dropped, so also if the client disconnects
-/// before the answer.
+/// The audit log entry for an InitProducerId request that has found an open transaction, which it aborts. It is written
+/// on drop, and so also if the client disconnects before the response.
 pub(super) struct AbortReport<'a> {
     context: &'a RequestContext,
     id: &'a str,

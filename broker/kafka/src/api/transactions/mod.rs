@@ -48,12 +48,13 @@ const INIT_KNOWS_FENCED: i16 = 4;
 const ADD_KNOWS_FENCED: i16 = 2;
 const END_KNOWS_FENCED: i16 = 2;
 
-/// Returns the error code that a client's version knows.
+/// Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH if the request's version is below `knows_fenced`, the first one
+/// that supports it.
 fn known_code(code: ErrorCode, version: i16, knows_fenced: i16) -> ErrorCode {
     if code == ErrorCode::ProducerFenced && version < knows_fenced { ErrorCode::InvalidProducerEpoch } else { code }
 }
 
-/// Asks the coordinator of a transactional id.
+/// Submits a request to the coordinator of a transactional id on this node, and waits for its reply.
 async fn ask<T: FromReply<Reply> + Send + 'static>(
     context: &RequestContext,
     id: &str,
@@ -72,8 +73,9 @@ async fn ask<T: FromReply<Reply> + Send + 'static>(
     coordinator_reply(pending).await?
 }
 
-/// Asks the coordinator of a transactional id for the producer to use from now on. `request` gets an unused producer id
-/// once the coordinator needs one.
+/// Submits a request to the coordinator of a transactional id, and returns the producer id and epoch that the client
+/// has to use from now on. If the coordinator needs a new producer id, this allocates one, passes it to `request`, and
+/// submits that again.
 async fn ask_for_producer<R: TypedRequest<Request, Reply = Result<ProducerReply, ErrorCode>>>(
     context: &RequestContext,
     id: &str,
@@ -88,7 +90,8 @@ async fn ask_for_producer<R: TypedRequest<Request, Reply = Result<ProducerReply,
     }
 }
 
-/// InitProducerId with a transactional id that the client may use.
+/// Handles an InitProducerId request with a transactional id. The client's permission for that id must have been
+/// checked.
 pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerIdRequest) -> Answer {
     let producer = (request.producer_id >= 0)
         .then_some(ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch });

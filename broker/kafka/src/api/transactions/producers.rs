@@ -66,7 +66,7 @@ fn check_rights(context: &RequestContext, transactional_id: Option<&str>) -> Res
     }
 }
 
-/// Returns a producer id that nobody has.
+/// Allocates a new, unused producer id.
 pub(super) async fn next_id(context: &RequestContext) -> Result<i64, ErrorCode> {
     let server = &context.server;
     loop {

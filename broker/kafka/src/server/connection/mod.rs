@@ -478,8 +478,8 @@ impl Connection {
         matches!(self.pending.back(), Some(PendingRequest { answer: Answer::Preparing(_), .. }))
     }
 
-    /// Takes the finished responses, in order. An error that closes the connection counts only once all responses
-    /// before it have been sent.
+    /// Removes and returns the finished responses, in request order. An error that closes the connection is returned
+    /// only after all responses before it have been sent.
     fn take_responses(&mut self) -> Result<Vec<Response>, CloseReason> {
         let mut ready = Vec::new();
         let mut bytes = 0;
@@ -665,7 +665,8 @@ fn client_id(frame: &[u8]) -> Option<Cow<'_, str>> {
     rest.get(..length).map(String::from_utf8_lossy)
 }
 
-/// Completes when the newest request lets others start. Safe to drop: the request keeps its state.
+/// A future that completes when the connection's newest request has finished its preparation, so that further requests
+/// may start. It is cancel-safe, because the request keeps its state.
 struct PrepareNewest<'a>(Option<&'a mut PendingRequest>);
 
 impl Future for PrepareNewest<'_> {
@@ -681,7 +682,8 @@ impl Future for PrepareNewest<'_> {
     }
 }
 
-/// Completes with the first pending response. Safe to drop: the request keeps its future.
+/// A future that completes with the response to the connection's oldest pending request. It is cancel-safe, because the
+/// request keeps its future.
 struct FirstResponse<'a>(Option<&'a mut PendingRequest>);
 
 impl Future for FirstResponse<'_> {

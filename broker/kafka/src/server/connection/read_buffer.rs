@@ -31,7 +31,8 @@ pub(super) struct RequestProgress {
     bytes: usize,
 }
 
-/// Returns how much a connection may buffer without a permit. Thousands of connections that do so can fill a small node.
+/// Returns how many bytes a connection may buffer without reserving memory. The limit is lower while memory is short,
+/// because thousands of such connections could fill a small node.
 fn unreserved_bytes() -> usize {
     if memory::current().is_short() { SMALL_BYTES } else { READ_BYTES }
 }
@@ -81,7 +82,8 @@ impl Connection {
         }
     }
 
-    /// Returns the space for the next read. An announced length counts only once the request has its memory.
+    /// Returns the buffer capacity for the next read. It covers the announced length of a request only once memory is
+    /// reserved for that request.
     fn next_read_bytes(&self) -> Result<usize, CloseReason> {
         let unreserved = unreserved_bytes();
         let has_memory =
@@ -105,7 +107,8 @@ impl Connection {
         self.wide_reads.is_some()
     }
 
-    /// Takes memory for the request that is arriving, if the buffer is large already.
+    /// Reserves memory for the whole request that is arriving, once the read buffer has outgrown the size that needs no
+    /// reservation.
     pub(super) async fn reserve_for_arriving(&mut self) -> Result<(), CloseReason> {
         let unreserved = unreserved_bytes();
         if self.read.len() < unreserved {
@@ -130,8 +133,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests run one
-    /// after another.
+    /// Reserves free memory of the process for a request that is larger than the largest permit of the request pool. On
+    /// a small node, such requests run one after another.
     async fn reserve_large(&mut self, bytes: usize) -> Result<(), CloseReason> {
         let is_counted = self.buffer_memory.as_ref().is_some_and(|permit| permit.amount() >= bytes);
         if is_counted || self.reservation.is_some() || bytes <= self.server.limits().budget().memory.largest_permit() {
@@ -152,10 +155,12 @@ impl Connection {
         Ok(())
     }
 
-    /// Takes memory for a request. A connection with pending requests does not wait for memory here, because their
-    /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
-    /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else. Nor does one
-    /// of up to `unreserved` bytes wait.
+    /// Reserves memory for a request from the request pool, and waits for it if necessary.
+    ///
+    /// A connection with pending requests does not wait here, because their responses would be delayed too, and keep
+    /// their own memory. A request of up to `unreserved` bytes does not wait either. A small request that is its
+    /// connection's only one is already in the buffer and needs no reservation, so clients that fill the memory with
+    /// large requests block nobody else.
     pub(super) async fn reserve(&mut self, bytes: usize, unreserved: usize) -> Result<(), CloseReason> {
         if bytes <= SMALL_BYTES && self.pending.is_empty() {
             return Ok(());

@@ -109,7 +109,8 @@ impl BackupTasks {
         replica.with_lock(|inner| inner.machine.close_until(self.closed_until(id)));
     }
 
-    /// Begins a task if it is new. The error says why this node cannot work on it.
+    /// Returns the progress of a backup task in one partition, and begins the task if it is new. The error says why
+    /// this node cannot work on it.
     fn progress_of(
         &self,
         local: &LocalNode,
@@ -211,7 +212,8 @@ fn led_term(local: &LocalNode, id: PartitionId) -> Result<LeaderEpoch, &'static 
     }
 }
 
-/// Marks the lost objects whose files are here, if the task is new. Returns whether each has been uploaded.
+/// Schedules a new upload of the lost objects whose segment files this node has, if the task is new. Returns whether
+/// all have been uploaded.
 fn upload_lost_objects(
     local: &LocalNode,
     local_copies: &LocalCopies,

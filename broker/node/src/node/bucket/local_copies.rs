@@ -127,8 +127,8 @@ impl LocalCopies {
         has_seen_all || deadline <= now
     }
 
-    /// Returns the leader's log start, if a replica waits for a transfer. Its own rows may name objects that were
-    /// deleted on purpose.
+    /// Returns the leader's log start, if the replica waits for a segment transfer. The replica's own manifest is
+    /// outdated then, and may name objects that were deleted on purpose.
     pub(crate) fn leaders_log_start(&self, id: PartitionId) -> Option<Offset> {
         self.waiting_transfers.lock().get(&id).map(|transfer| transfer.log_start)
     }
@@ -164,7 +164,8 @@ impl CheckedObjects {
 }
 
 impl Presence {
-    /// Whether the file may be deleted now. If the last check is too old for that, this asks for another.
+    /// Whether the local file of this object may be deleted now. If the last check of the object is too old for that,
+    /// this requests a new check.
     pub(crate) fn ask_to_delete(&mut self, now: Monotonic, is_disk_short: bool) -> bool {
         let Self::Seen { at, wanted_since } = self else { return false };
         if now <= at.after_ms(OBJECT_CHECK_MS) {

@@ -12,19 +12,21 @@ use uuid::Uuid;
 use crate::peer::backups::Reach;
 use crate::replica::Replica;
 
-/// Whose the cluster's folder in the bucket is, by its object `owner`.
+/// Who owns the cluster's folder in the bucket, according to its object `owner`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Ownership {
     /// This node has no bucket, has not read `owner` yet, or may lack the newest token.
     #[default]
     Unknown,
-    /// This cluster owns the folder. Only then does the node change objects, and delete files that have a row.
+    /// This cluster owns the folder. Only then does the node change objects, and delete the local files of tiered
+    /// segments.
     Ours,
     /// `owner` is missing: this is another bucket, or a folder that is not mounted or not shared.
     Missing,
     /// Another cluster has written `owner`.
     Foreign {
-        /// This cluster's own id if the other runs on a copy of its disks; `None` if `owner` is damaged.
+        /// The id of the cluster that wrote `owner`. It equals this cluster's id if the other cluster runs on a copy of
+        /// its disks, and is `None` if `owner` is damaged.
         cluster_id: Option<Uuid>,
     },
 }
@@ -47,7 +49,7 @@ pub struct RemoteStatus {
     pub local_bytes: u64,
     /// The first offset on the disk, but not below the log start.
     pub local_start: Offset,
-    /// The length of the objects that have a row.
+    /// The total bytes of the objects that the partition's manifest lists.
     pub remote_bytes: u64,
     /// The number of the partition's objects that have a row in its manifest.
     pub objects: usize,

@@ -40,7 +40,7 @@ pub(crate) struct Compactions {
 pub struct CompactionPass {
     /// What compaction did.
     pub done: CompactionResult,
-    /// Share of uncompacted bytes before.
+    /// The log's dirty ratio before the pass: the share of its bytes that were not compacted yet.
     pub ratio: f64,
 }
 
@@ -57,10 +57,10 @@ impl DirtyLog {
     }
 }
 
-/// Logs with a greater priority go first. The fields count in their order.
+/// The priority of a log for compaction; the greatest goes first. The fields are compared in their order.
 #[derive(PartialEq, PartialOrd)]
 struct Priority {
-    /// A log whose last pass failed comes last, or every round would end with it.
+    /// False if the log's last pass has failed. Such a log comes last, or its failure would end every round.
     has_worked: bool,
     is_overdue: bool,
     ratio: f64,

@@ -31,8 +31,8 @@ pub(crate) fn roll_for_compaction(local: &LocalNode, wall: Timestamp, outbox: &m
     }
 }
 
-/// Whether the active segment is overdue for compaction while no sealed one is. Waiting for the sealed ones keeps
-/// records with old timestamps from starting a segment every second.
+/// Whether the active segment has exceeded `max_lag_ms` without compaction, while no sealed segment has. Waiting for
+/// the sealed segments keeps records with old timestamps from causing a roll every second.
 fn needs_roll_for_lag(store: &Store, partition: &dyn Partition, max_lag_ms: i64, wall: Timestamp) -> bool {
     let Some(log) = store.handle(partition.log_id()) else { return false };
     log.overdue(wall, max_lag_ms).is_ok_and(|overdue| overdue.is_active_overdue && !overdue.is_sealed_overdue)

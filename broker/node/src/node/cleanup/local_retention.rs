@@ -31,7 +31,7 @@ use crate::replica::Replica;
 struct TieredSegment {
     next_offset: Offset,
     bytes: u64,
-    /// The highest age among this file and the earlier ones, which have to be deleted first.
+    /// The newest timestamp among this segment and the earlier ones, which have to be deleted first.
     age: Timestamp,
     is_expired: bool,
 }
@@ -92,7 +92,8 @@ pub(crate) fn apply_local_retention(
     roll_for_space(local, &replicas, missing > 0, outbox);
 }
 
-/// Returns the offset up to which the objects of a replica's files satisfy `passes`, at most `below` (tiering rule 16).
+/// Returns the offset, at most `below`, up to which the last check of each object of a replica's local segments
+/// satisfies `passes` (tiering rule 16).
 fn checked_end(
     local: &LocalNode,
     local_copies: &LocalCopies,
@@ -117,8 +118,8 @@ fn checked_end(
     })
 }
 
-/// Deletes a replica's tiered segments below an offset. It goes only by rows that are committed, and that the replica
-/// cannot lose with its page cache (tiering rule 3).
+/// Deletes a replica's local tiered segments below an offset. It relies only on manifest rows that are committed, and
+/// that the replica cannot lose with its page cache (tiering rule 3).
 fn trim_tiered(
     store: &Store,
     replica: &Arc<Replica<DataMachine>>,
@@ -173,7 +174,7 @@ fn roll_for_space(local: &LocalNode, replicas: &[Arc<Replica<DataMachine>>], is_
     }
 }
 
-/// Returns the files of a replica that have rows, oldest first.
+/// Returns the local segments of a replica whose records are all in the bucket, oldest first.
 fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<TieredSegment> {
     let manifest = replica.manifest().unwrap_or_default();
     let config = replica.config().tiering;
@@ -194,7 +195,8 @@ fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<T
     tiered
 }
 
-/// Returns the age of the last records below an offset. A timestamp in the future does not keep them on the disk.
+/// Returns the timestamp by which the tiered records just below `end` expire locally. It is capped at the upload time,
+/// so that a timestamp in the future does not keep them on the disk.
 fn age_below(manifest: &Manifest, end: Offset) -> Option<Timestamp> {
     let row = manifest.rows_from(Offset(end.0 - 1)).next()?;
     Some(row.age().min(Timestamp(row.uploaded_at)))

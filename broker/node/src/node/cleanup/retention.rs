@@ -138,7 +138,8 @@ fn apply_retention_to(
     Ok(())
 }
 
-/// Returns the first offset that retention keeps if it does not go by whole segments, unless that frees too little.
+/// Returns the new log start if retention deletes single records instead of whole segments. Returns `None` if that
+/// would free too little space.
 fn retained_within_segment(
     replica: &Arc<Replica<data::DataMachine>>,
     wall: Timestamp,
@@ -179,8 +180,8 @@ fn has_active_expired(log: &LogHandle, retention_ms: i64, wall: Timestamp) -> Re
     Ok(newest.is_some_and(|newest| newest < oldest_kept))
 }
 
-/// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule
-/// 10).
+/// Returns the whole log as a list of segments in which each byte counts once: the objects in the manifest, followed by
+/// the untiered part of the local segments (tiering rule 10).
 fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
     // This reuses the memory of `local`, which may be large.
     let mut segments: Vec<_> =

@@ -124,7 +124,8 @@ pub(crate) fn write_markers(
     })
 }
 
-/// Delivers an effect or an answer. Loads and saves of queues join `to_store`, to be sent together.
+/// Delivers a machine's effect, or the answer to one. Loads and saves of queues are added to `to_store` instead, so
+/// that they can be sent together.
 fn deliver_effect(
     local: &LocalNode,
     queues: &NodeQueues,
@@ -234,8 +235,8 @@ fn send_markers(local: &LocalNode, from: PartitionId, markers: WriteMarkers, out
     }
 }
 
-/// Finds a partition by its topic's id. Only an image that is as new as the one that had the topic can tell that it was
-/// deleted. A topic of the same name does not count.
+/// Finds the leader of a partition by its topic's id. A missing topic counts as deleted only if the image, at
+/// `known_index`, is at least as new as the image that listed the topic. Another topic of the same name does not count.
 fn find_partition(local: &LocalNode, listed: &ListedPartition, image: &Image, known_index: u64) -> Whereabouts {
     let mut is_new_enough = known_index >= listed.listed_at;
     if planted!(OldImageBelieved) {

@@ -40,7 +40,7 @@ pub(crate) struct HangingTransactions {
 #[derive(Default)]
 struct HangingCheck {
     next: Monotonic,
-    /// Where the transactions began that were open at the last check.
+    /// The partition and first offset of each transaction that was open at the last check.
     open_before: BTreeSet<(PartitionId, Offset)>,
     search: Option<BoxFuture<'static, Option<Vec<Candidate>>>>,
     aborts: Vec<BoxFuture<'static, Result<bool, ReplicaError>>>,
@@ -163,7 +163,8 @@ pub(crate) fn abort_hanging(
         }))
 }
 
-/// Tells another node, or this one, which of its open transactions the coordinators on this node know.
+/// Answers which of the open transactions in `request` are known to the transaction coordinators on this node. The
+/// request may come from any node, including this one.
 pub(crate) fn known_transactions(
     local: &LocalNode,
     request: &KnownRequest,
@@ -208,7 +209,8 @@ fn producer_of((partition, open): &Candidate) -> ProducerInPartition {
     ProducerInPartition::new(open.producer, *partition)
 }
 
-/// Names a transaction by its first record, which tells it from later ones of its producer.
+/// Identifies a transaction by its partition and first offset, which distinguishes it from later transactions of the
+/// same producer.
 fn start_of((partition, open): &Candidate) -> (PartitionId, Offset) {
     (*partition, open.first_offset)
 }

@@ -45,7 +45,7 @@ pub(crate) struct NodeQueues {
     cluster: Mutex<Arc<Cluster>>,
     dead_letters: Mutex<DueDeadLetters>,
     dropped: Mutex<DroppedCounts>,
-    /// By group and topic id.
+    /// The recent losses of unfinished records to retention or DeleteRecords, by group and topic id.
     losses: Mutex<BTreeMap<(String, Uuid), RetentionLoss>>,
 }
 
@@ -157,7 +157,8 @@ impl NodeQueues {
         }
     }
 
-    /// Hands a coordinator's answer to its queue, with what the log says about a loaded one (queue rule 5).
+    /// Passes a coordinator's answer to a load or save on to the queue. For a loaded queue, it adds the offset at which
+    /// the queue's leader epoch ends in the log (queue rule 5).
     pub(super) fn queue_stored(
         &self,
         local: &LocalNode,
@@ -185,7 +186,7 @@ impl NodeQueues {
         drop(self.ask_queue(local, &replica, (&Arc::new(id), Origin::Members), action, clock, outbox));
     }
 
-    /// Loads queues that are not in the memory. Each then has its dead letters written.
+    /// Loads the listed queues into memory, if they are not there yet, so that their dead letters get written.
     pub(crate) fn load_queues(
         &self,
         local: &LocalNode,
@@ -292,7 +293,7 @@ pub(super) fn send_to_coordinators(local: &LocalNode, requests: Vec<StoreRequest
     }
 }
 
-/// Passes loads and saves to the coordinator on this node. All of them are for the same one.
+/// Passes loads and saves of queues to a group coordinator on this node. All of them must be for the same coordinator.
 pub(crate) fn store_queues(
     local: &LocalNode,
     messages: QueueMessages,

@@ -82,7 +82,8 @@ impl ClockCheck {
     }
 }
 
-/// Records without timestamps are as old as their file, which gets its time from the host's clock.
+/// Marks older file modification times as unreliable if the host's clock is behind. Records without timestamps expire
+/// by the time of their file, which comes from that clock.
 pub(crate) fn distrust_file_times_if_behind(store: &Store, clock: Clock) {
     if clock.skew_ms < 0 {
         store.distrust_file_times_before(clock.wall);

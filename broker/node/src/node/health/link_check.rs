@@ -29,7 +29,7 @@ pub(crate) struct LinkProgress {
     /// The nodes to which a connection for entries is stalled.
     pub(crate) stalled: Vec<i32>,
     pub(crate) delivered_bytes: u64,
-    /// For how long at least [`WITNESSES`] nodes have waited for a probe.
+    /// The number of ticks for which the probes to at least [`WITNESSES`] nodes have been in flight.
     pub(crate) waited_ticks: u32,
     pub(crate) has_entries_in_flight: bool,
 }

@@ -19,7 +19,7 @@ use crate::node::local::LocalNode;
 #[derive(Default)]
 pub(crate) struct StuckDisks {
     nodes: Mutex<BTreeMap<i32, Treatment>>,
-    /// Whether there are any, so that a Raft message need not take the lock.
+    /// Whether any node's disk is stuck, so that a Raft message need not take the lock to find out.
     has_any: AtomicBool,
     /// At how many checks in a row a write to the slow disk of this node has blocked a leader.
     blocked_checks: AtomicU32,
@@ -109,7 +109,7 @@ impl StuckDisks {
         self.nodes.lock().get(&node_id).copied()
     }
 
-    /// Whether the other nodes that work are most voters of the controller.
+    /// Whether the working voters of the controller are a quorum without the node `node_id`.
     fn has_majority_without(&self, local: &LocalNode, node_id: i32) -> bool {
         let voters = local.image().controller_voters();
         let others = voters.iter().copied().filter(|voter| *voter != node_id);

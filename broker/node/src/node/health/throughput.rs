@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use crate::limits::{RAFT_TICK_MS, THROUGHPUT_TICKS};
 use crate::peer::reports::Throughput;
 
-/// A slow node needs this many times as long as another, both for an entry and for a byte.
+/// A node counts as slow only if both its latency and its time per byte are this many times those of other nodes.
 const SLOW_FACTOR: u64 = 3;
 /// The longest wait that is measured, in ticks. It limits the memory that the measurement takes while a disk hangs.
 const LONGEST_WAIT_TICKS: usize = 1200;
@@ -31,7 +31,8 @@ pub(crate) struct FlushAges {
 }
 
 impl ThroughputMeter {
-    /// Takes the bytes that were done since the last tick, and the age of the oldest work that is not.
+    /// Adds the sample of one tick: the bytes completed since the last tick, and the age of the oldest pending work.
+    /// Returns the recent throughput.
     pub(crate) fn tick(&mut self, bytes: u64, waited_ticks: u32) -> Throughput {
         self.0.push_front(Sample { bytes, waited_ticks });
         self.0.truncate(THROUGHPUT_TICKS + 1);
@@ -65,8 +66,8 @@ impl Throughput {
         self.late_ticks >= THROUGHPUT_TICKS as u64 * 4 / 5 && self.wait_ms >= SLOW_FACTOR * RAFT_TICK_MS
     }
 
-    /// Whether this node is behind, while most busy nodes do as many bytes in far less time. They may do up to
-    /// `spare_bytes` less.
+    /// Whether this node is behind, while most busy nodes complete as many bytes in far less time. They may complete up
+    /// to `spare_bytes` fewer.
     pub(crate) fn is_slow_among(self, others: impl Iterator<Item = Self>, spare_bytes: u64) -> bool {
         if !self.is_behind() {
             return false;

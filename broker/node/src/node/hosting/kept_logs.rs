@@ -38,8 +38,8 @@ pub(crate) fn was_left_out_with_records<M: Machine>(replica: &Arc<Replica<M>>, p
     is_left_out && has_records
 }
 
-/// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just
-/// before.
+/// Whether a replica has records although a restore has replaced its topic as empty. That happens if a client's write
+/// races with the restore.
 pub(crate) fn was_replaced_with_records<M: Machine>(replica: &Replica<M>, image: &Image) -> bool {
     let is_replaced = image.bucket.deleted.get(&replica.key().topic_id).is_some_and(|topic| topic.name.is_empty());
     is_replaced && replica.reader().next_offset() > Offset(0)

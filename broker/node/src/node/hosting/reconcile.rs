@@ -480,8 +480,8 @@ fn forget_leaders_of_deleted(local: &LocalNode, changed: &ChangedTopics<'_>, bef
     });
 }
 
-/// Lets a log continue alone, if the controller has chosen it and that has not happened yet. Returns `false` if the log
-/// lacks entries for which it was chosen.
+/// Makes a replica the only voter of its Raft group, if the controller has chosen its log for that and it has not
+/// happened yet. Returns `false` if the log lacks entries for which it was chosen.
 fn continue_if_complete(
     local: &LocalNode,
     key: &ReplicaKey,
@@ -516,7 +516,7 @@ fn report_continuation(local: &LocalNode, key: &ReplicaKey, next_offset: Offset,
     }
 }
 
-/// Names a replica and its next offset in a log line, and each of them in a line at DEBUG.
+/// Formats a replica and its next offset for a log message about possible data loss. It also logs both at DEBUG level.
 fn at_offset(key: &ReplicaKey, next_offset: Offset) -> String {
     tracing::debug!(replica = %key, next_offset = next_offset.0, "records after this offset may be lost");
     format!("{key} at offset {}", next_offset.0)

@@ -28,11 +28,11 @@ pub(crate) struct ProgressSaves(Mutex<SaveState>);
 struct SaveState {
     next: Monotonic,
     is_due: bool,
-    /// What was written when a save was last due.
+    /// How much the store had written when a save was last due.
     written: Written,
     /// The log already says that saves fail.
     is_failing: bool,
-    /// Why this node must exit, once that is saved as far as the disk allows.
+    /// Why this node must exit. It is set only after the node has tried to save the reason to disk.
     refusal: Option<String>,
 }
 

@@ -6,7 +6,7 @@ use highwater_storage::journal::location::JournalLocation;
 use crate::base::options::NodeOptions;
 use crate::error::NodeError;
 
-/// Fails if the journal is on another disk, and the setting was forgotten.
+/// Fails if the journal is in another directory, but `log.journal.dir` is not set.
 pub(crate) fn check_journal_location(disk: &dyn Disk, options: &NodeOptions) -> Result<(), NodeError> {
     let root = &options.data_dir;
     let configured = options.storage.journal_dir.as_deref();

@@ -21,7 +21,7 @@ use crate::node::local::LocalNode;
 pub(crate) struct OtherClusters {
     /// The last contact with each node of another cluster, by node id.
     nodes: Mutex<BTreeMap<i32, Contact>>,
-    /// The last contact for which this node pauses.
+    /// The last contact with another cluster that makes this node pause serving clients.
     pause: Mutex<Option<Contact>>,
     /// Whether this node is paused or stopped, so that a request need not take a lock.
     is_second: AtomicBool,

@@ -58,7 +58,7 @@ impl StoppedNode {
         &self.identity
     }
 
-    /// Why no node may run with the directory, if that is written into it.
+    /// Returns why no node may run with this directory, if its file `progress` records a reason.
     pub fn refusal(&self) -> Option<Refusal> {
         self.progress.refused()
     }
@@ -70,7 +70,8 @@ impl StoppedNode {
         Ok((rebuilt.machine.view(), opened.log.last()))
     }
 
-    /// Makes this node decide alone for the cluster from its next start on, with its copy of the controller's log.
+    /// Makes this node the only voter of the controller from its next start on, with its own copy of the controller's
+    /// log.
     pub fn decide_alone(mut self, random: u64) -> Result<(), NodeError> {
         let (image, last) = self.image()?;
         let Some(broker) = image.brokers.get(&self.identity.node_id) else {
@@ -144,7 +145,8 @@ impl StoppedNode {
         self.accept_directory()
     }
 
-    /// Ends a refusal. This comes last, so that a crash leaves the directory refused.
+    /// Clears the recorded reason why no node may run with this directory. This is the last step of a recovery, so that
+    /// the directory stays unusable after a crash.
     fn accept_directory(mut self) -> Result<(), NodeError> {
         if self.progress == ProgressFile::default() {
             return Ok(());
@@ -166,8 +168,8 @@ impl StoppedNode {
     }
 }
 
-/// Replaces the controller's log of a directory that has rejoined by an empty one, before its new Raft id says
-/// anything.
+/// Replaces the controller's log with an empty one in a directory that has rejoined its cluster. This must happen
+/// before the replica sends any message under its new Raft id.
 pub(crate) fn finish_rejoin(
     disk: &dyn Disk,
     root: &Path,

@@ -27,7 +27,7 @@ pub type NodeAddresses = Arc<BTreeMap<i32, String>>;
 /// The nodes of the cluster and their addresses.
 #[derive(Default)]
 pub(crate) struct PeerList {
-    /// Shared with the handlers of the requests for other nodes' lists.
+    /// The known nodes, shared with the callbacks that handle the responses with other nodes' lists.
     state: Arc<Mutex<KnownNodes>>,
 }
 

@@ -7,7 +7,8 @@ use std::ops::RangeInclusive;
 use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
-/// Invariant: each row ends with a value.
+/// A map from partitions to values, with one row per topic that is indexed by partition number. Invariant: each row
+/// ends with a value.
 pub(super) struct PartitionTable<T>(BTreeMap<Uuid, Vec<Option<T>>>);
 
 impl<T> Default for PartitionTable<T> {

@@ -78,8 +78,8 @@ impl DiskAccount {
         self.balance.lock().last
     }
 
-    /// Returns the number of bytes up to which the prefix still accepts tombstones. It is above the use of a prefix
-    /// whose limit was set below that use.
+    /// Returns the disk usage up to which the prefix still accepts tombstones. If the limit was set below the prefix's
+    /// usage, the result is still above that usage.
     pub fn tombstone_limit_bytes(&self) -> u64 {
         let base = self.balance.lock().least_bytes.map_or(self.limit_bytes, |least| least.max(self.limit_bytes));
         base + base / 100 * TOMBSTONE_PERCENT
@@ -102,8 +102,8 @@ impl DiskAccount {
         self.balance.lock().reserved_bytes
     }
 
-    /// Renews the credit. It counts from the total at the start of the measurement, which may have missed all later
-    /// bytes.
+    /// Records a measurement, and renews the credit: the bytes that this node may admit without measuring again. The
+    /// credit counts from `total_at_start`, because the measurement may have missed all later bytes.
     pub(super) fn record(&self, used: MeasuredUse, total_at_start: u64, nodes: u64) {
         let free_bytes = self.limit_bytes.saturating_sub(used.stored_bytes + used.reserved_bytes);
         let credit_bytes = free_bytes.min(self.limit_bytes / 100 * DISK_CREDIT_PERCENT) / nodes;

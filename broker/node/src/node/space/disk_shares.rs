@@ -149,7 +149,8 @@ impl DiskShares {
         self.own_end.store(admitted_bytes.saturating_add(share), Ordering::Release);
     }
 
-    /// Takes the share that a heartbeat offers. The entries that are still on their way to its sender count against it.
+    /// Updates this node's share of a peer's free disk space from the peer's heartbeat. The entries that the peer has
+    /// not confirmed yet count against the share.
     pub(crate) fn renew_peer_share(&self, local: &LocalNode, node_id: i32, heartbeat: &Heartbeat) {
         let admitted_bytes = self.admitted_bytes.load(Ordering::Acquire);
         let pending_bytes = local.peer_queue(node_id).map_or(0, |queue| queue.window.pending_bytes());

@@ -17,8 +17,9 @@ pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
     (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
 }
 
-/// Returns the free bytes that count for followers. Under a small floor, the journal's need for its next file would
-/// otherwise take them offline at once, with entries that their leaders have already admitted.
+/// Returns the free bytes that followers may use. At most a quarter of the floor is subtracted for the journal's next
+/// file. Otherwise a small floor would take followers offline at once, with entries that their leaders have already
+/// admitted.
 pub(crate) fn free_bytes_for_followers(space: &SpaceReport) -> u64 {
     if space.is_journal_full() {
         return 0;

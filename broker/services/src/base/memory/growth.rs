@@ -9,7 +9,7 @@ use super::PROCESS;
 use super::reservation::{NoMemory, reserve};
 use crate::base::limits::GROWTH_CHECK;
 
-/// A response is encoded into a buffer, which is copied when it grows.
+/// How many times its size a response needs while it is encoded, because its buffer is copied when it grows.
 const ENCODED_COPIES: usize = 2;
 
 /// How much the heap has grown since a request began to collect its response. Other work counts too, which matters only

@@ -108,7 +108,8 @@ pub(super) fn heap_bytes() -> Option<usize> {
     Some(resident.saturating_sub(of_files) * rustix::param::page_size() + swapped_bytes()?)
 }
 
-/// Returns the part of the heap that is in swap. It comes back when it is used, and cgroup v1 may limit the sum.
+/// Returns the part of the heap that is in swap. It returns to memory when it is used, and cgroup v1 may limit the sum
+/// of memory and swap.
 pub(super) fn swapped_bytes() -> Option<usize> {
     let status = read("/proc/self/status").ok()?;
     Some(number_after(&status, "VmSwap:").unwrap_or(0) * 1024)

@@ -125,7 +125,8 @@ pub fn set_allocator(set_free_pages: fn(FreePages)) {
     SET_FREE_PAGES.get_or_init(|| set_free_pages);
 }
 
-/// Measures the process, whose logs have this many open files.
+/// Measures the memory use and limit of the process, and stores them for other callers. `open_files` is the number of
+/// open log files, whose inodes take kernel memory.
 pub fn measure(open_files: usize) {
     if current().is_above_half() {
         PROCESS.set_free_pages(FreePages::Return);

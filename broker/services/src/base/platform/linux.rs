@@ -16,7 +16,7 @@ pub fn send_file(socket: impl AsFd, file: BorrowedFd<'_>, position: &mut u64, le
     Ok(rustix::fs::sendfile(socket, file, Some(position), length)?)
 }
 
-/// A corked socket sends only full packets.
+/// Sets or clears `TCP_CORK`. A corked socket sends only full packets.
 pub fn set_cork(socket: impl AsFd, is_corked: bool) -> io::Result<()> {
     Ok(sockopt::set_tcp_cork(socket, is_corked)?)
 }

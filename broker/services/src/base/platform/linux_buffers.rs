@@ -11,14 +11,16 @@ use libc::{
 
 use super::{BufferUse, Direction};
 
-/// The option of Linux 5.15 that says which buffers the kernel may not tune, and its two bits.
+/// The socket option, added in Linux 5.15, that says which buffers the kernel may not auto-tune. It has one bit for
+/// each buffer.
 const SO_BUF_LOCK: c_int = 72;
 const SEND_LOCK: c_int = 1;
 const RECEIVE_LOCK: c_int = 2;
 /// The number of steps in which [`grow_receive_buffer`] approaches a size.
 const GROWTH_STEPS: c_int = 32;
 
-/// Returns the receive buffer and the send buffer of a socket. Some sandboxes do not tell.
+/// Returns the size and use of a socket's receive and send buffers, or `None` if the kernel does not report them, as in
+/// some sandboxes.
 pub(crate) fn socket_buffers(socket: RawFd) -> Option<[BufferUse; 2]> {
     let numbers = get_numbers(socket, SOL_SOCKET, SO_MEMINFO).ok()?;
     let [received, receive_size, _, send_size, _, unsent] = numbers.map(|number| number as usize);

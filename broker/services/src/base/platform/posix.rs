@@ -59,8 +59,8 @@ pub fn is_socket(descriptor: &DirEntry) -> bool {
     descriptor.path().metadata().is_ok_and(|metadata| metadata.file_type().is_socket())
 }
 
-/// Whether a socket listens. macOS cannot read `SO_ACCEPTCONN`, so an ended connection counts too, and then accepts
-/// nothing.
+/// Whether a socket is listening. macOS cannot read `SO_ACCEPTCONN`, so any socket without a peer counts, including a
+/// closed connection, which then accepts nothing.
 pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(rustix::net::getpeername(socket).is_err())
 }

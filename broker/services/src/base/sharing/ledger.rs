@@ -14,8 +14,9 @@ pub enum Hold {
     /// Callers return their amount soon, or it can be reclaimed. One caller may hold the whole pool while no other
     /// waits.
     Brief,
-    /// Callers may keep their amount for long, so some is left for the next caller. A caller holds no more than it
-    /// leaves free, and all members of a subject no more than three times that. The last tenth is for first requests.
+    /// Callers may keep their amount for a long time, so some of the pool is always left for the next caller. One
+    /// caller holds at most as much as remains free, and all callers with the same subject, such as a topic, at most
+    /// three times that. The last tenth of the pool is reserved for callers' first requests.
     Long,
 }
 
@@ -172,8 +173,8 @@ impl Ledger {
         difference.is_some_and(|(holder, other)| self.held(holder) > self.held(other) + margin)
     }
 
-    /// Returns the demand to serve next. One that does not fit blocks the others only in a pool whose holders return
-    /// their amounts soon.
+    /// Returns the waiting demand to serve next. A demand that does not fit blocks the others only in a pool with
+    /// `Hold::Brief`.
     fn next_demand(&self) -> Option<Demand> {
         let firsts = self.lines.values().map(|line| line[0].demand);
         let candidates = firsts.filter(|demand| self.hold == Hold::Brief || self.fits(*demand));

@@ -154,7 +154,7 @@ impl SocketBuffers {
     }
 }
 
-/// Replaces what a buffer counts against the budget.
+/// Updates how many bytes a socket buffer counts against the budget, and whether it competes for a share of it.
 fn count(shares: &mut Shares, buffer: &mut Buffer, grown_bytes: usize, is_sharer: bool) {
     shares.grown_bytes = shares.grown_bytes - buffer.grown_bytes + grown_bytes;
     shares.sharers = shares.sharers - usize::from(buffer.is_sharer) + usize::from(is_sharer);

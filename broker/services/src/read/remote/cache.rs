@@ -172,7 +172,8 @@ impl Cache {
         }
     }
 
-    /// Notes that a reader has got the last batch of a block. Returns whether the block is there.
+    /// Records that a reader has received the last batch of a block, so that the block can be evicted early. Returns
+    /// whether the block is in the cache.
     pub(super) fn finish(&mut self, key: &BlockKey) -> bool {
         let Some(BlockEntry { state: DownloadState::Ready { progress, .. }, .. }) = self.entries.get_mut(key) else {
             return false;

@@ -154,7 +154,8 @@ impl RemoteReads {
         Ok(Some(RemoteSlice { batches, finishes, caller_id, block_bytes: info.range().end - info.range().start }))
     }
 
-    /// Returns the batches. If they are the last of their block, that block may be evicted.
+    /// Returns the batches of a slice from the bucket for a response. If they are the last of their block, that block
+    /// may be evicted from the cache.
     pub(super) fn deliver(&self, mut slice: RemoteSlice) -> BlockSlice {
         // A slow client would hold the whole block, and a few of them the whole cache.
         if slice.batches.bytes.len() as u64 <= slice.block_bytes / 2

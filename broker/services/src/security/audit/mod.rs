@@ -79,7 +79,8 @@ impl Audit {
         self.changed.notify_one();
     }
 
-    /// Takes an event. The first of equal ones is written at once, the others are counted for a minute.
+    /// Queues an event for the audit log. The first of several identical events is written at once, and the repeats are
+    /// only counted for a minute.
     pub fn record(&self, event: AuditEvent) {
         memory::expect(AUDIT_LINE_BYTES);
         // One request may have more changes than fit, and they come faster than they are written.

@@ -7,8 +7,8 @@ use highwater_protocol::api::ApiKey;
 
 use super::{Audit, AuditEvent, EventKind};
 
-/// Audit events for requested changes. They are written on drop, because the controller also makes the changes of a
-/// cancelled task.
+/// The audit events for changes that the node itself requests from the controller. They are written on drop, because
+/// the controller applies the changes even if the requesting task is cancelled.
 pub struct OwnChanges<'a> {
     audit: &'a Audit,
     event: AuditEvent,
@@ -24,7 +24,7 @@ impl<'a> OwnChanges<'a> {
         Self { audit, event: event.with("client", client).with("key", key.name()), changes, is_confirmed: false }
     }
 
-    /// Takes the controller's reply.
+    /// Writes the audit events if the controller has accepted the changes, and discards them if it has rejected them.
     pub fn finish<T>(mut self, reply: &Result<T, Rejection>) {
         if reply.is_err() {
             self.changes.clear();

@@ -7,7 +7,8 @@ use crate::base::clocks::Clocks;
 use crate::config::TokenSettings;
 
 impl TokenChecker {
-    /// Checks an ID token, which has to be for this OIDC client. Only a renewed one needs no nonce.
+    /// Checks an ID token, which has to be issued for the OIDC client `client_id`. `nonce` may be `None` only for a
+    /// token from a session renewal.
     pub async fn check_id_token(
         &self,
         token: &str,

@@ -19,7 +19,7 @@ pub(super) struct KeyStore {
     keys: Mutex<Arc<KeySet>>,
     /// Minimum interval between reloads of the signing keys that tokens trigger.
     interval: Duration,
-    /// Requests a refetch of the keys, because none of them has signed a token.
+    /// Requests a refetch of the signing keys, because a token could not be verified with any of the current ones.
     read_request: Notify,
     /// When the last completed fetch of the keys began.
     last: watch::Sender<Option<Instant>>,
@@ -43,8 +43,8 @@ impl KeyStore {
         })
     }
 
-    /// Returns the claims of a token that the provider has signed. Its key may be newer than the last reading, so a token is
-    /// rejected only after the next one. All logins that wait share that reading.
+    /// Verifies a token's signature, and returns its claims. The signing key may be newer than the cached keys, so a
+    /// token is rejected only after they were fetched again. All waiting logins share that fetch.
     pub(super) async fn verify(&self, token: &SignedToken<'_>) -> Result<Claims, String> {
         let arrival = Instant::now();
         if let Ok(claims) = token.verify(&self.current_keys()) {

@@ -18,7 +18,7 @@ use super::source;
 use crate::config::{SsoSettings, TokenSettings};
 use crate::security::limits::{DISCOVERY_RETRY, DISCOVERY_TIME, USER_INFO_TIME, USER_INFO_WAIT, USER_INFOS};
 
-/// What the provider says about the holder of a token, beside the user.
+/// The groups and display name that the identity provider reports for the holder of a token.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenHolder {
     pub groups: TokenGroups,
@@ -71,7 +71,8 @@ impl IdentityProvider {
         provider
     }
 
-    /// Describes the holder of a token that has passed the checks of `checked_by`. Without UserInfo, missing groups stay unknown.
+    /// Returns the groups and display name for a token that has passed the checks of `checked_by`. Claims that the
+    /// token lacks are fetched from the provider's UserInfo endpoint; without that, missing groups stay unknown.
     pub async fn holder(
         &self,
         sso: Option<&SsoSettings>,

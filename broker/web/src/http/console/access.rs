@@ -100,7 +100,7 @@ pub(super) async fn create_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Cha
     DONE
 }
 
-/// Returns what to know before creating an ACL.
+/// Returns the warnings that the console shows before it creates an ACL.
 pub(super) async fn acl_warnings(caller: Caller, query: Query) -> Answer<Vec<String>> {
     let acl = Acl {
         principal: required(&query, "principal")?.to_owned(),
@@ -159,7 +159,7 @@ pub(super) async fn quotas(caller: Caller) -> Answer<Vec<QuotaStatus>> {
 #[derive(Deserialize)]
 pub(super) struct QuotaChange {
     entity: QuotaEntity,
-    /// Values as `highwater quota set` takes them. A limit without one is removed.
+    /// The new quota values by name, written as for `highwater quota set`. A quota whose value is `None` is removed.
     limits: BTreeMap<String, Option<String>>,
 }
 

@@ -30,7 +30,8 @@ impl From<DeadLetterError> for HttpError {
     }
 }
 
-/// Returns the oldest letters that wait, or with `all` the oldest of all.
+/// Returns the oldest dead letters of a group that still wait to be resent. With the parameter `all`, it returns the
+/// oldest of all its dead letters.
 pub(super) async fn list(caller: Caller, query: Query) -> Answer<LetterList> {
     let group = required(&query, "group")?;
     let source = match DeadLetters::find(&caller.client().await?, group, None).await {
@@ -70,7 +71,8 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer<LetterList> {
     })
 }
 
-/// Describes letters until decoding has written `max_bytes` bytes. Also returns how many it has written.
+/// Converts dead letters for the console until their decoded JSON reaches the given byte limit. Also returns the bytes
+/// of JSON written.
 async fn describe_all(
     caller: &Caller,
     letters: Vec<DeadLetter>,
@@ -118,12 +120,12 @@ fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Letter {
 #[derive(Deserialize)]
 pub(super) struct Resend {
     group: String,
-    /// Without one, all that wait.
+    /// The dead letters to resend, or `None` for all that are waiting.
     letter: Option<String>,
     may_copy: bool,
 }
 
-/// Sends letters again. Returns how many had each outcome, and why the first ones that were not sent were not.
+/// Resends dead letters. Returns how many had each outcome, and the reasons for the first ones that were not sent.
 pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer<Resent> {
     // Copies get their timestamps from the host's clock, and retention might delete them at once.
     if may_copy && caller.server.clock().skew_ms != 0 {

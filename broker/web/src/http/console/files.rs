@@ -15,12 +15,12 @@ use flate2::read::GzDecoder;
 use crate::http::Port;
 use crate::http::extract::header;
 
-/// Pages use only what this node serves, and no script can turn text into HTML.
+/// The console's Content Security Policy: pages load only what this node serves, and no script can turn text into HTML.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; \
                       trusted-types 'none'";
 
-/// Path, content type and bytes.
+/// The console's embedded files, each with its path, content type and gzipped bytes.
 const FILES: [(&str, &str, &[u8]); 4] = [
     ("/console/", "text/html; charset=utf-8", include_bytes!("../../../console/dist/index.html.gz")),
     ("/console/console.js", "text/javascript; charset=utf-8", include_bytes!("../../../console/dist/console.js.gz")),

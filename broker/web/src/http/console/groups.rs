@@ -25,7 +25,7 @@ struct LoadedGroup {
 }
 
 impl LoadedGroup {
-    /// Returns the partitions that members have, and in which the group has no offset.
+    /// Returns the partitions that are assigned to members, but have no committed offset.
     fn uncommitted(&self) -> BTreeSet<(&str, i32)> {
         let mut partitions = BTreeSet::new();
         for (topic, numbers) in self.description.members.iter().flat_map(|member| &member.partitions) {
@@ -47,7 +47,7 @@ async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result
     Ok(LoadedGroup { description, offsets })
 }
 
-/// A group that does not exist is none: a reset creates a consumer group.
+/// Whether a group is a share group. A group that does not exist is not, because a reset creates a consumer group.
 async fn is_share_group(admin: &Admin, group: &str) -> highwater_client::Result<bool> {
     match admin.describe_group(group).await {
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(false),
@@ -182,7 +182,7 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer<Vec<co
     answer(preview_rows(&old, &new))
 }
 
-/// Returns each new offset beside the old one.
+/// Returns the rows of an offset reset's preview, each with a partition's old and new offset.
 pub(super) fn preview_rows(old: &[GroupOffset], new: &[CommittedOffset]) -> Vec<console::NewOffset> {
     let old: BTreeMap<_, _> =
         old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.into())).collect();
@@ -238,7 +238,7 @@ impl Reset {
     }
 }
 
-/// Sets the offsets of a preview. The coordinator rejects that while the group has members.
+/// Resets a group to the offsets that a preview has shown. The coordinator rejects that while the group has members.
 pub(super) async fn reset(caller: Caller, Json(reset): Json<Reset>) -> Changed {
     let offsets = reset.offsets()?;
     let admin = caller.client().await?.admin();
@@ -264,7 +264,7 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer<Vec<console
 pub(super) struct Setting {
     group: String,
     name: String,
-    /// Without one, the group uses the default.
+    /// The new value, or `None` to restore the default.
     value: Option<String>,
 }
 

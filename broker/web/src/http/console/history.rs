@@ -24,7 +24,7 @@ use crate::http::Port;
 
 const INTERVAL_MS: i64 = HISTORY_INTERVAL.as_millis() as i64;
 
-/// The totals since the start of the node.
+/// The node's traffic counters since its start, as read at one time.
 struct Totals {
     at: Instant,
     records: u64,
@@ -48,7 +48,7 @@ impl Totals {
     }
 }
 
-/// Returns the sums of all nodes that answer.
+/// Returns the load history for the console's charts, summed over all nodes that answer.
 pub(super) async fn of_cluster(caller: Caller) -> Answer<LoadHistory> {
     if caller.port.access.has_closed_metrics && !caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER) {
         return answer(LoadHistory::default());
@@ -105,7 +105,7 @@ fn describe(sample: &LoadSample) -> Sample {
     }
 }
 
-/// Adds samples until the node stops.
+/// Samples this node's load for the console's charts at regular intervals, until the node stops.
 pub(super) async fn record(mut port: Port) {
     let mut old = Totals { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
     loop {
@@ -122,7 +122,8 @@ pub(super) async fn record(mut port: Port) {
     }
 }
 
-/// Records and bytes are per second since the sample before.
+/// Adds a sample to the node's load history, and updates `old` to the current totals. Records and bytes are rates per
+/// second since the previous sample.
 fn add_sample(server: &Server, time_ms: i64, old: &mut Totals) {
     let new = Totals::read(server.telemetry().metrics());
     let seconds = (new.at - old.at).as_secs_f64();

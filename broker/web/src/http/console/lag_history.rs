@@ -19,7 +19,8 @@ use crate::metrics::lag_samples;
 
 const INTERVAL_MS: i64 = INTERVAL.as_millis() as i64;
 
-/// Returns the lag in the topics that the caller may describe. It asks all nodes, because the coordinator may have moved.
+/// Returns a group's lag history in the topics that the caller may describe. It asks all nodes, because the coordinator
+/// may have moved.
 pub(super) async fn of_group(caller: Caller, query: Query) -> Answer<LagHistory> {
     let group = required(&query, "group")?;
     if !caller.allows(Operation::Describe, ResourceType::Group, group) {
@@ -50,7 +51,7 @@ pub(super) async fn of_group(caller: Caller, query: Query) -> Answer<LagHistory>
     answer(LagHistory { samples: sums(&visible.collect::<Vec<_>>()), missing })
 }
 
-/// Adds up the topics of each time.
+/// Sums the lag of all topics for each sample time.
 fn sums(samples: &[LagSample]) -> Vec<TimedLag> {
     let mut sums = Vec::new();
     for topics in samples.chunk_by(|one, other| one.time_ms == other.time_ms) {
@@ -61,7 +62,7 @@ fn sums(samples: &[LagSample]) -> Vec<TimedLag> {
     sums
 }
 
-/// Measures until the node stops.
+/// Samples the lag of the groups that this node coordinates at regular intervals, until the node stops.
 pub(super) async fn record(mut port: Port) {
     loop {
         let now_ms = port.server().map_or(0, |server| server.clock().wall.0);

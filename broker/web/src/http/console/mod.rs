@@ -96,12 +96,13 @@ fn answer<T>(body: T) -> Answer<T> {
     Ok(Json(Sorted(body)))
 }
 
-/// Returns a parameter that must be there. Names are in the query, because a browser would resolve a group `..` in a path.
+/// Returns a required query parameter. Names are passed in the query, because a browser would resolve a group named
+/// `..` in a path.
 fn required<'a>(query: &'a Query, name: &str) -> Result<&'a str, HttpError> {
     query.get(name).ok_or_else(|| HttpError::invalid(format!("the query has no {name}")))
 }
 
-/// Waits for a part of an answer that can do without it. The error says why the part is missing.
+/// Waits until `deadline` for an optional part of a response. The error says why the part is missing.
 async fn part<T>(
     deadline: Instant,
     what: &str,
@@ -113,7 +114,7 @@ async fn part<T>(
     }
 }
 
-/// Returns a part of an answer, or adds to `missing` why there is none.
+/// Returns an optional part of a response, or adds its error to `missing`.
 fn note_missing<T>(part: Result<T, String>, missing: &mut BTreeSet<String>) -> Option<T> {
     match part {
         Ok(part) => Some(part),

@@ -18,13 +18,15 @@ pub(super) struct GroupOffset {
 }
 
 enum LagSource {
-    /// All records from the offset on.
+    /// The lag is all records of the log from the offset on.
     Log,
-    /// What the coordinator says, if it knows: a queue may have finished records after its start.
+    /// The lag is what the share group's coordinator reports, if it knows. The log would overstate it, because records
+    /// after the start offset may be finished already.
     Queue(Option<i64>),
 }
 
-/// How far a group is behind in some partitions. Unknown values are left out of both numbers.
+/// A group's total lag in some partitions, as a number of records and an age. Partitions whose lag is unknown are only
+/// counted.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Behind {
     pub(super) lag: console::Lag,
@@ -87,7 +89,7 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
     Ok(all)
 }
 
-/// Returns the lag of each.
+/// Returns the lag of each offset in `all`, or `None` where it is unknown.
 pub(super) async fn measure(caller: &Caller, all: &[&GroupOffset]) -> Vec<Option<Lag>> {
     let reported = all.iter().map(|progress| ReportedOffset {
         topic: progress.topic.clone(),

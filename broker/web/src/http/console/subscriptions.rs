@@ -114,7 +114,7 @@ impl PartitionRow<'_> {
 #[derive(Deserialize)]
 pub(super) struct Change {
     name: String,
-    /// A setting without a value gets its default.
+    /// The settings to change, by name. A setting without a value is reset to its default.
     settings: Vec<(String, Option<String>)>,
 }
 
@@ -125,7 +125,7 @@ enum ChangeKind {
 }
 
 impl Change {
-    /// Makes the change, and first the topic for dead letters if that is missing.
+    /// Creates or alters the subscription. Its dead letter topic is created first if that is missing.
     async fn apply(mut self, caller: &Caller, kind: ChangeKind) -> Answer<NewSecret> {
         for (name, value) in &mut self.settings {
             let converted = value.as_deref().map(|value| subscription::setting(name, value)).transpose();
@@ -207,7 +207,7 @@ pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer<Vec<N
     answer(preview_rows(&load_progress(&admin, name).await?, &new))
 }
 
-/// Sets the offsets of a preview.
+/// Moves a subscription to the offsets that a replay's preview has shown.
 pub(super) async fn replay(caller: Caller, Json(reset): Json<Reset>) -> Changed {
     match subscription::replay(&caller.client().await?.admin(), &reset.group, &reset.offsets()?).await {
         Ok(()) => DONE,

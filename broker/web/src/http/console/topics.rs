@@ -23,20 +23,21 @@ use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answ
 /// In DeleteRecords, this offset stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-/// What the leaders know about partitions, by topic and partition.
+/// The offsets and sizes that leaders report for their partitions, by topic and partition.
 #[derive(Default)]
 struct Logs {
-    /// Log start and high watermark.
+    /// The range from log start to high watermark of each partition.
     offsets: BTreeMap<(String, i32), Range<i64>>,
     /// The size of the leader's replica.
     bytes: BTreeMap<(String, i32), i64>,
     remote: Remote,
-    /// Why partitions with a leader are not here.
+    /// The reasons why some partitions are missing although they have a leader.
     missing: BTreeSet<String>,
 }
 
 impl Logs {
-    /// Asks each leader on its own, so that a silent one takes only its partitions out of the answer.
+    /// Asks the leaders for the offsets and sizes of these topics' partitions. Each leader is asked separately, so that
+    /// an unresponsive one affects only its own partitions.
     async fn of(admin: &Admin, topics: &[Topic]) -> Self {
         let mut leaders: BTreeMap<i32, BTreeSet<(String, i32)>> = BTreeMap::new();
         for topic in topics {
@@ -74,7 +75,8 @@ impl Logs {
         logs
     }
 
-    /// Returns the number of offsets on the leader's disk, which belong to its `bytes`.
+    /// Returns the number of a partition's offsets that are on the leader's disk, which are those that `bytes`
+    /// measures.
     fn local_records(&self, key: &(String, i32)) -> Option<i64> {
         let Range { start, end } = *self.offsets.get(key)?;
         let local_start = self.remote.partitions.get(key).map_or(start, |partition| partition.local_start.max(start));
@@ -252,13 +254,14 @@ pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> A
     answer(settings.iter().map(Into::into).collect())
 }
 
-/// Returns a value as it would be stored: without its unit.
+/// Returns a setting's value as it would be stored, with any unit converted to a plain number.
 pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer<String> {
     let value = units::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
     answer(value.map_err(HttpError::invalid)?)
 }
 
-/// Says how many records a topic deletes with a new value, or without one by the default.
+/// Returns warnings about how many records a topic would delete if a setting got a new value. Without a value, the
+/// setting's default is assumed.
 pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer<Vec<String>> {
     let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
     let changes = [config_change(required(&query, "name")?.to_owned(), query.get("value").map(str::to_owned))?];
@@ -270,7 +273,7 @@ pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer<Vec
 pub(super) struct Setting {
     topic: String,
     name: String,
-    /// Without one, the topic uses the default.
+    /// The new value, or `None` to restore the default.
     value: Option<String>,
 }
 
@@ -280,7 +283,7 @@ pub(super) async fn change_setting(caller: Caller, Json(Setting { topic, name, v
     DONE
 }
 
-/// Sets a value, which may have a unit, or restores the default.
+/// Returns the config change that sets a value, which may have a unit, or that restores the default for `None`.
 pub(super) fn config_change(name: String, value: Option<String>) -> Result<ConfigChange, HttpError> {
     Ok(match value.map(|value| units::setting(&name, &value)) {
         Some(value) => ConfigChange::Set(name, value.map_err(HttpError::invalid)?),

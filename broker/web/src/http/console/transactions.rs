@@ -25,7 +25,8 @@ fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64>
     Some(caller.server.clock().wall.0.saturating_sub(started).max(0))
 }
 
-/// Says how many coordinators are missing. No node lists their ids.
+/// Returns a message if some transaction coordinators have no leader, because no node lists their transactional ids
+/// then.
 fn missing_coordinators(caller: &Caller) -> Option<String> {
     let image = caller.server.image();
     let topic = image.topic(TRANSACTIONS_TOPIC)?;

@@ -11,7 +11,7 @@ use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Json, Query, Sorted};
 
-/// `GET /v1/queues/{group}`
+/// Handles `GET /v1/queues/{group}`: returns how many records a share group has not finished, by topic.
 pub(in crate::http) async fn depth(
     caller: Caller,
     Path(group): Path<String>,

@@ -26,7 +26,7 @@ use super::error::HttpError;
 use super::kept::Kept;
 use crate::http::limits::{HTTP_GROUP_BYTES, HTTP_QUEUE_TIME, HTTP_QUEUES};
 
-/// The queues of recent callers, with their connections to the leaders.
+/// A cache of the queue clients of recent callers, with their connections to the leaders.
 pub(super) struct KeptQueues(Kept<QueueKey, Queue>);
 
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -60,7 +60,7 @@ impl ReceiveBody {
     }
 }
 
-/// `POST …/receive`
+/// Handles `POST /v1/queues/{group}/receive`: locks records for a worker, and returns each with its receipt.
 pub(in crate::http) async fn receive(
     State(port): State<Port>,
     caller: Caller,
@@ -122,7 +122,8 @@ pub(in crate::http) async fn receive(
     Ok(([(CONTENT_TYPE, "application/json")], body?).into_response())
 }
 
-/// Receives in a task of its own, so that a caller that hangs up cancels the wait, but no request that locks.
+/// Receives records and sends them to `reply`. It runs as a separate task, so that a caller that disconnects cancels
+/// only the wait, and never a request that locks records. Records that the caller no longer takes are given back.
 async fn receive_for(
     caller: Caller,
     queue: Queue,
@@ -147,7 +148,8 @@ async fn receive_for(
     }
 }
 
-/// Gives back records that no worker has seen, without using an attempt. If this fails, the locks end with their time.
+/// Returns records that no worker has seen to the queue, without using up a delivery attempt. If this fails, their
+/// locks expire.
 async fn give_back(queue: &Queue, unsent: &Received) {
     let settlements: Vec<Settlement> = unsent.receipts().map(Settlement::give_back).collect();
     queue.settle(&settlements).await;
@@ -176,13 +178,13 @@ fn schema_ids(received: Received) -> Result<SchemaIds, HttpError> {
     Ok(ids)
 }
 
-/// Such an error says nothing about the record.
+/// Whether an error means that the node is short of memory, and so says nothing about the record.
 fn lacks_memory(error: &highwater_client::Error) -> bool {
     error.code() == Some(ErrorCode::ThrottlingQuotaExceeded)
 }
 
-/// Returns the body of the answer. Records that cannot be shown are in a list of their own, so that no worker takes one for a
-/// tombstone and finishes it.
+/// Builds the response body of a receive. Records that cannot be shown are in a separate list, so that no worker
+/// mistakes one for a tombstone and acknowledges it.
 fn answer(
     received: Received,
     format: Format,

@@ -20,7 +20,7 @@ use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Json, Query, Sorted};
 
-/// Each item is a receipt, or an object with a receipt.
+/// The body of a settle request, with one list for each outcome. Each item is a receipt, or an object with a receipt.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::http) struct SettleBody {
@@ -30,7 +30,7 @@ pub(in crate::http) struct SettleBody {
     renew: Option<Vec<Value>>,
 }
 
-/// The list that a receipt is in.
+/// The list of a settle request that a receipt is in, which decides what happens to its record.
 #[derive(Clone, Copy)]
 enum SettleList {
     Done,
@@ -39,14 +39,15 @@ enum SettleList {
     Renew,
 }
 
-/// One item of a list.
+/// One parsed item of a settle request.
 struct Item {
     list: SettleList,
     receipt: Receipt,
     settlement: Settlement,
 }
 
-/// `POST …/settle`
+/// Handles `POST /v1/queues/{group}/settle`: acknowledges, retries, rejects or renews received records, and returns an
+/// outcome for each receipt.
 pub(in crate::http) async fn settle(
     State(port): State<Port>,
     caller: Caller,

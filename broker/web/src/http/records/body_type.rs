@@ -6,22 +6,23 @@ use axum::http::header::CONTENT_TYPE;
 use crate::http::error::HttpError;
 use crate::http::extract::content_type;
 
-/// The names under which programs send one JSON text a line, without `x-` and hyphens.
+/// The content subtypes for newline-delimited JSON, normalized by removing `x-` and hyphens.
 const LINE_TYPES: [&str; 7] = ["ndjson", "jsonl", "jsonlines", "jsonline", "ldjson", "jsonstream", "stream+json"];
 
-/// What the body of a write is.
+/// The format of the body of an HTTP request that writes records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::http) enum BodyType {
     /// One record, or an array of records.
     Json,
-    /// One record a line.
+    /// One JSON record per line.
     Lines,
     /// The value of one record.
     Value,
 }
 
 impl BodyType {
-    /// Rejects the types that hold several records in another form, which would be stored as one value.
+    /// Returns the body format for a request's content type. Rejects types that hold several records in another format,
+    /// because they would be stored as one value.
     pub(in crate::http) fn of(headers: &HeaderMap) -> Result<Self, HttpError> {
         let whole = content_type(headers);
         let (group, name) = whole.split_once('/').unwrap_or(("", &whole));

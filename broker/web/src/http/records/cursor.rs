@@ -9,7 +9,8 @@ use std::str::FromStr;
 
 use super::reader::TopicPartition;
 
-/// An offset for each of some partitions.
+/// The position of a tail or a search: an offset for each of its partitions, keyed by the start of the topic id and the
+/// partition number.
 pub(in crate::http) struct Cursor(BTreeMap<(u32, i32), i64>);
 
 impl Cursor {

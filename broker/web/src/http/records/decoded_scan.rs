@@ -16,12 +16,13 @@ use crate::http::limits::{DECODING_RECORDS, DECODING_SCHEMAS};
 /// The schemas for the first records of a scan.
 pub(super) struct ScanSchemas {
     decoder: Decoder,
-    /// The offsets of these records.
+    /// The offsets of the records whose schemas the decoder has.
     range: Range<i64>,
 }
 
 impl Scan<'_> {
-    /// Finds the schemas that this scan needs for a chunk, if the format asks for them. An error may pass.
+    /// Looks up the schemas that this scan needs for a chunk, if the format asks for decoding. The lookup may fail
+    /// temporarily.
     pub(super) async fn find_schemas(
         &self,
         caller: &Caller,
@@ -55,7 +56,8 @@ impl Scan<'_> {
         Ok(Some(ScanSchemas { decoder: caller.decoder(ids).await?, range }))
     }
 
-    /// Like [`Self::run`]. With schemas, it decodes each record first, and may stop before the end of the chunk.
+    /// Scans a chunk like [`Self::run`]. With `schemas`, it decodes each record before filtering it, and may stop
+    /// before the end of the chunk.
     pub(super) fn run_with(
         &self,
         format: Format,

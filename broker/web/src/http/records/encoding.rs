@@ -26,7 +26,7 @@ pub(super) const OF_KEYS: SchemaParameters =
 pub(super) struct SchemaParameters {
     subject: &'static str,
     version: &'static str,
-    /// The Protobuf message.
+    /// The name of the parameter that chooses the Protobuf message.
     message: &'static str,
 }
 
@@ -40,7 +40,7 @@ impl SchemaParameters {
     }
 }
 
-/// The schemas of one write.
+/// The schemas with which the keys and values of one HTTP write are encoded.
 pub(super) struct WriteSchemas {
     server: Arc<Server>,
     caller_id: CallerId,
@@ -119,7 +119,7 @@ impl WriteSchemas {
         }
     }
 
-    /// Returns the size of all that was encoded.
+    /// Returns the total size of the keys and values encoded so far.
     pub(super) fn bytes(&self) -> usize {
         self.encoders.lock().bytes
     }

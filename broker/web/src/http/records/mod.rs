@@ -40,14 +40,15 @@ use super::caller::Caller;
 use super::error::HttpError;
 use crate::http::limits::{SEARCHES, TAILS};
 
-/// What these routes share.
+/// The state that the routes for writing, reading, tailing and searching records share.
 pub(super) struct RecordRoutes {
     producers: Producers,
     tails: Arc<Pool>,
     searches: Arc<Pool>,
-    /// Searches that may use a core at the same time.
+    /// Limits how many searches use a CPU core at the same time.
     search_cores: Arc<Pool>,
-    /// Decodes what reads and tails have fetched. Producers have their own, so that they never wait behind readers.
+    /// The threads that decode what reads and tails have fetched. Producers have their own threads, so that they never
+    /// wait behind readers.
     decoding: HeavyTasks,
 }
 
@@ -63,7 +64,8 @@ impl RecordRoutes {
         }
     }
 
-    /// Passes a chunk to `work`, outside the threads that serve sockets unless that costs more than the work.
+    /// Runs `work` on a chunk, outside the threads that serve sockets unless the chunk is too small to be worth the
+    /// handoff.
     async fn decode<T: Send + 'static>(
         &self,
         caller_id: CallerId,
@@ -93,7 +95,8 @@ impl RecordRoutes {
     }
 }
 
-/// Finds a topic. Only a caller with the right learns whether it exists.
+/// Checks the caller's permission on a topic, and returns the topic. Only an authorized caller learns whether it
+/// exists.
 pub(super) fn find_topic(
     caller: &Caller,
     key: ApiKey,
@@ -104,7 +107,7 @@ pub(super) fn find_topic(
     caller.server.image().topic(name).cloned().ok_or_else(|| no_topic(name))
 }
 
-/// Returns a record that the client has read, as its batch has it.
+/// Converts a record that the client has read into the form that it has in a batch.
 pub(super) fn stored(ConsumerRecord { offset, timestamp, key, value, headers, .. }: ConsumerRecord) -> Record {
     Record { offset, timestamp, key, value, headers }
 }

@@ -34,7 +34,8 @@ use crate::http::limits::{
 /// Parses the records of a write.
 pub(in crate::http) const PARSER: Parser = Parser { max_records: HTTP_RECORDS, max_headers: HTTP_RECORD_HEADERS };
 
-/// `POST …/records`
+/// Handles `POST /v1/topics/{topic}/records`: writes records with `acks=all`, and responds once each is committed or
+/// has failed.
 pub(in crate::http) async fn produce(
     State(port): State<Port>,
     caller: Caller,
@@ -94,7 +95,8 @@ pub(in crate::http) async fn produce(
     writer.finish().await
 }
 
-/// Completes a record with the key from a URL and the value from a body. What has a schema is JSON.
+/// Completes a record with the key from the URL and the value from the body. A key or value that has a schema is given
+/// as JSON, and is encoded with that schema.
 fn encode_one(
     mut record: Record,
     key: Option<String>,
@@ -113,7 +115,7 @@ fn encode_one(
     Ok(record.value(encoded))
 }
 
-/// What the lines of a body share.
+/// The context for parsing each line of a newline-delimited JSON body.
 struct Lines<'a> {
     topic: &'a str,
     charset: Charset,
@@ -129,7 +131,7 @@ impl Lines<'_> {
     }
 }
 
-/// The records of one request on their way.
+/// Produces the records of one HTTP request, and collects their pending deliveries.
 pub(super) struct RecordWriter {
     producer: Producer,
     clocks: Clocks,
@@ -226,10 +228,12 @@ enum WriteOutcome {
     Failed(HttpError),
 }
 
-/// The producers of recent callers. With one for each request, partitions would have to remember as many producer ids.
+/// A cache of the producers of recent HTTP callers. With a new producer for each request, partitions would have to
+/// remember a producer id per request.
 pub(super) struct Producers(Kept<KeptProducerKey, Producer>);
 
-/// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
+/// The cache key of an HTTP caller's producer. It includes the topic's id and partition count, so that a recreated or
+/// grown topic gets a new producer with current metadata.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct KeptProducerKey {
     principal: String,

@@ -31,7 +31,8 @@ use crate::http::ticket::ReadingCaller;
 
 const DEFAULT_MAX: usize = 100;
 
-/// `GET …/records`
+/// Handles `GET /v1/topics/{topic}/partitions/{partition}/records`: returns the records of one partition from a
+/// position.
 pub(in crate::http) async fn records(
     State(port): State<Port>,
     caller: ReadingCaller,
@@ -143,7 +144,8 @@ pub(in crate::http) async fn records(
     Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
 }
 
-/// `GET …/records/{offset}/value`. It is an attachment, so that no browser takes it for a page of this site.
+/// Handles `GET …/records/{offset}/value`: returns the whole value of one record. It is sent as an attachment, so that
+/// no browser renders it as a page of this site.
 pub(in crate::http) async fn value(
     State(port): State<Port>,
     caller: ReadingCaller,

@@ -42,7 +42,8 @@ use crate::http::ticket::ReadingCaller;
 
 pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
 
-/// The newest version of Fetch that names topics, and the first of ListOffsets that knows tiers.
+/// The Fetch version to use: the newest one that names topics instead of using ids. `LIST_OFFSETS` is the first version
+/// of ListOffsets that supports tiered storage.
 const FETCH: i16 = 12;
 const LIST_OFFSETS: i16 = 8;
 /// Special timestamps in ListOffsets.
@@ -57,7 +58,8 @@ pub(super) struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// Returns the partitions with these numbers, which may be lists with commas, or all of a topic.
+    /// Returns the partitions of a topic with these numbers, or all of them if no number is given. Each item of
+    /// `numbers` may be a comma-separated list.
     pub(super) fn select<'a>(
         topic: &Arc<Topic>,
         numbers: impl Iterator<Item = &'a str>,
@@ -98,15 +100,16 @@ impl fmt::Display for TopicPartition {
     }
 }
 
-/// A position in a partition as an offset, which may be outside the log.
+/// A requested position in a partition, resolved to an offset that may be outside the log.
 pub(super) struct LocatedOffset {
     pub(super) offset: i64,
-    /// What may be read.
+    /// The offsets of the partition that may be read.
     pub(super) log: Range<i64>,
 }
 
 impl LocatedOffset {
-    /// `at_time` is what a search for the time of the position has found, if it has one.
+    /// Resolves a position to an offset. If the position is a time, `at_time` is the offset that the search for that
+    /// time has found.
     fn new(position: Position, log: Range<i64>, at_time: Option<i64>) -> Self {
         let log = log.start..log.end.max(log.start);
         let offset = position.offset_in(&log, at_time);
@@ -118,9 +121,9 @@ impl LocatedOffset {
 #[derive(Clone)]
 pub(super) struct Chunk {
     pub(super) batches: Vec<Batch>,
-    /// The offsets that they cover, with those that were left out.
+    /// The offsets that the chunk covers, including those of batches that were left out.
     pub(super) offsets: Range<i64>,
-    /// Their size in the log.
+    /// The size of the chunk's batches in the log.
     pub(super) bytes: usize,
     /// The offset after the last record of the partition that may be read.
     pub(super) end: i64,
@@ -137,21 +140,22 @@ impl Chunk {
     }
 }
 
-/// Reads as one caller.
+/// Looks up offsets and fetches records for one HTTP request, with its caller's permissions.
 pub(super) struct RecordReader {
     pub(super) caller: Caller,
-    /// The topics that its ticket names.
+    /// The topics that the caller's ticket allows, if it has authenticated with a ticket.
     ticket: Option<Vec<String>>,
     reads_committed: bool,
     client: Client,
     connections: Mutex<BTreeMap<FetchLane, Arc<BrokerConnection>>>,
 }
 
-/// One of the two connections to a leader.
+/// Identifies one of a reader's two connections to a leader: one for long-polling fetches, and one for all other
+/// requests.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FetchLane {
     pub(super) leader: i32,
-    /// Whether its requests wait for records, which holds up later ones.
+    /// Whether this connection's fetches wait for new records, which blocks later requests on it.
     pub(super) waits: bool,
 }
 
@@ -327,8 +331,9 @@ impl RecordReader {
         }
     }
 
-    /// Converts the answer for one partition. An empty one covers no offsets: others may have filled the response, the bucket may be
-    /// slow, or the leader short of memory. A leader sends a batch for offsets whose records compaction has removed.
+    /// Converts the fetch response for one partition into a chunk. An empty response covers no offsets: other
+    /// partitions may have filled it, the bucket may be slow, or the leader may be short of memory. Even for offsets
+    /// whose records compaction has removed, a leader sends a batch.
     fn chunk(&self, partition: &TopicPartition, from: i64, data: PartitionData) -> Result<Chunk, HttpError> {
         partition.check(data.error_code)?;
         let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
@@ -373,7 +378,8 @@ impl RecordReader {
         }
     }
 
-    /// A fetch brings its first batch whole, however large. This node's replica knows its size, whoever leads.
+    /// Reserves memory for a fetch whose first batch is large, because a fetch returns that batch whole, whatever its
+    /// size. The size comes from this node's replica, even if another node leads.
     async fn reserve_large_batch(
         &self,
         leader: i32,
@@ -414,7 +420,8 @@ impl RecordReader {
         Ok(response?)
     }
 
-    /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
+    /// Resolves a position like [`Self::locate`], but from the committed records of this node's replica. Blocks on disk
+    /// I/O.
     pub(super) fn locate_here(&self, partition: &TopicPartition, position: Position) -> Option<LocatedOffset> {
         let (replica, log) = self.replica(partition)?;
         let Position::Time(time) = position else { return Some(LocatedOffset::new(position, log, None)) };
@@ -424,8 +431,8 @@ impl RecordReader {
         Some(LocatedOffset::new(position, log, first_record.map(|record| record.offset.0)))
     }
 
-    /// Reads from this node's replica, with the checks of a Fetch. Waits for the disk. Returns nothing if the leader has to
-    /// answer, also with an error.
+    /// Reads from this node's replica, with the permission and quota checks of a Fetch. Blocks on disk I/O. Returns
+    /// `None` if the leader has to be asked instead, which includes all errors.
     pub(super) async fn read_here(&self, partition: &TopicPartition, offsets: Range<i64>) -> Option<Chunk> {
         let (replica, log) = self.replica(partition)?;
         if !log.contains(&offsets.start) {
@@ -446,7 +453,8 @@ impl RecordReader {
         Some(Chunk::new(batches, read::aborted_transactions(&slice.aborted), from.0, log.end))
     }
 
-    /// Estimates the size of a fetch by this node's replicas. A partition without one counts as a whole chunk.
+    /// Estimates the size of a fetch from this node's replicas. A partition without a local replica counts as a whole
+    /// chunk.
     pub(super) fn expected_bytes(&self, fetch_offsets: &[(TopicPartition, i64)]) -> usize {
         let mut bytes = 0;
         for (partition, from) in fetch_offsets {
@@ -515,7 +523,7 @@ impl RecordReader {
     }
 }
 
-/// Returns the items of lists with commas, without empty ones.
+/// Returns the non-empty items of comma-separated lists.
 pub(super) fn comma_separated<'a>(lists: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
     lists.flat_map(|list| list.split(',')).map(str::trim).filter(|item| !item.is_empty())
 }

@@ -34,7 +34,7 @@ const ANSWER_TYPE: &str = "application/vnd.kafka.v2+json";
 const JSON_TYPE: &str = "application/vnd.kafka.json.v2+json";
 const BINARY_TYPE: &str = "application/vnd.kafka.binary.v2+json";
 
-/// The proxy's numbers for errors. Others are the status of the answer.
+/// One of the error codes of Confluent's REST Proxy. Errors without such a code use their HTTP status.
 const NOT_LOGGED_IN: u16 = 40101;
 const NOT_ALLOWED: u16 = 40301;
 const NO_TOPIC: u16 = 40401;
@@ -137,7 +137,8 @@ async fn parse(
     Ok(Parsed { records, schema_ids, encoded_bytes: schemas.bytes() })
 }
 
-/// The proxy takes Avro's bytes as one letter for each byte, and the node as base64. Some texts would pass as both.
+/// Rejects an Avro schema with the type `bytes` or `fixed`. The REST Proxy takes such values as one character per byte,
+/// and this node as base64, and some texts would be valid as both.
 fn reject_avro_bytes(Encoder { id, schema, .. }: &Encoder) -> Result<(), HttpError> {
     if schema.format() != Format::Avro {
         return Ok(());
@@ -153,7 +154,7 @@ fn reject_avro_bytes(Encoder { id, schema, .. }: &Encoder) -> Result<(), HttpErr
     Ok(())
 }
 
-/// The proxy has its own status for a mistake in the body, such as an unknown schema.
+/// Changes the status of a mistake in the body, such as an unknown schema, to 422, as the REST Proxy does.
 fn unprocessable(error: impl Into<HttpError>) -> HttpError {
     match error.into() {
         error if [StatusCode::BAD_REQUEST, StatusCode::NOT_FOUND].contains(&error.status) => {
@@ -198,7 +199,7 @@ fn record_code(error: &HttpError) -> u16 {
     }
 }
 
-/// Gives an error the proxy's form.
+/// Rewrites an error response into the REST Proxy's format.
 fn translate_error(response: Response) -> Response {
     let (mut head, body) = response.into_parts();
     let Some(error) = head.extensions.get::<HttpError>() else { return Response::from_parts(head, body) };

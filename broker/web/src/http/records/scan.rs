@@ -23,7 +23,7 @@ pub(super) enum ScanDirection {
 /// What to look for in a chunk.
 pub(super) struct Scan<'a> {
     pub(super) partition: &'a TopicPartition,
-    /// The offsets that count.
+    /// The offsets to scan. Records outside this range are ignored.
     pub(super) range: Range<i64>,
     pub(super) direction: ScanDirection,
     pub(super) filter: &'a Filter,
@@ -31,15 +31,15 @@ pub(super) struct Scan<'a> {
     pub(super) max: usize,
 }
 
-/// How far a scan came.
+/// The progress of a scan through one chunk.
 pub(super) struct Scanned {
     /// Where to continue: forward at this offset, backward below it.
     pub(super) position: i64,
-    /// The timestamp there, roughly.
+    /// The approximate timestamp at `position`.
     pub(super) timestamp: Option<i64>,
     /// Size of the batches after decompression, or of their records after decoding if that is more.
     pub(super) bytes: usize,
-    /// Records that name a schema and do not decode, whether they match or not.
+    /// The number of records that name a schema but cannot be decoded, whether or not they match.
     pub(super) undecoded: usize,
     /// Why the records before `position` were skipped. The scan has then found nothing else.
     pub(super) failure: Option<HttpError>,
@@ -56,7 +56,8 @@ impl<'a> Scan<'a> {
         self.run_for_json(chunk, 0, take)
     }
 
-    /// Like [`Self::run`], with memory for the JSON of the first `preview` bytes of each key, value and header.
+    /// Scans a chunk like [`Self::run`], and reserves memory for the JSON of the first `preview` bytes of each key,
+    /// value and header.
     pub(super) fn run_for_json(
         &self,
         mut chunk: Chunk,
@@ -110,7 +111,7 @@ impl<'a> Scan<'a> {
         Ok(scanned)
     }
 
-    /// Returns where a scan continues that has passed these offsets.
+    /// Returns the position at which the scan continues after it has passed these offsets.
     fn position_after(&self, offsets: Range<i64>) -> i64 {
         let position = match self.direction {
             ScanDirection::Forward => offsets.end,
@@ -119,7 +120,7 @@ impl<'a> Scan<'a> {
         position.clamp(self.range.start, self.range.end)
     }
 
-    /// Returns where a scan continues that has stopped in front of these offsets.
+    /// Returns the position at which the scan continues if it stops just before these offsets.
     fn position_before(&self, offsets: Range<i64>) -> i64 {
         let position = match self.direction {
             ScanDirection::Forward => offsets.start,

@@ -34,10 +34,11 @@ use crate::http::ticket::ReadingCaller;
 const DEFAULT_MAX: usize = 50;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 const NICENESS: i32 = 19;
-/// Offsets of the first read backward, before the size of the records is known.
+/// How many offsets the first read of a backward search covers, before the size of the records is known.
 const FIRST_WINDOW: i64 = 64;
 
-/// `GET …/search`
+/// Handles `GET /v1/topics/{topic}/search`: searches a topic, and streams the matches and the progress as Server-Sent
+/// Events.
 pub(in crate::http) async fn search(
     State(port): State<Port>,
     caller: ReadingCaller,
@@ -105,10 +106,10 @@ struct Search {
     format: Format,
     max: usize,
     partitions: Vec<PartitionSearch>,
-    /// Not sent yet.
+    /// The events that are not sent yet.
     events: EventBuffer,
     started: Instant,
-    /// Offsets that there were to scan at the start.
+    /// The total number of offsets to scan, as of the start of the search.
     total: i64,
     matched: usize,
     undecoded: usize,
@@ -121,9 +122,9 @@ struct PartitionSearch {
     left: Range<i64>,
     /// Roughly the timestamp of the last record that was scanned.
     timestamp: Option<i64>,
-    /// Offsets of the next read backward.
+    /// How many offsets the next backward read covers.
     window: i64,
-    /// Matches that wait for their turn.
+    /// The matches that are buffered until they are next in timestamp order among all partitions.
     matches: VecDeque<Match>,
 }
 
@@ -274,8 +275,8 @@ impl PartitionSearch {
         self.left.is_empty() && self.matches.is_empty()
     }
 
-    /// Returns a key by which the partition that comes next is the smallest. One without a timestamp comes first, and
-    /// at equal times one with a match.
+    /// Returns the sort key by which the search picks its next partition, smallest first. A partition without a
+    /// timestamp comes first, and at equal times one that has a match.
     fn rank(&self, direction: ScanDirection) -> (Option<i64>, bool) {
         let timestamp = self.matches.front().map(|first_match| first_match.timestamp).or(self.timestamp);
         let in_direction = match direction {
@@ -285,7 +286,7 @@ impl PartitionSearch {
         (in_direction, self.matches.is_empty())
     }
 
-    /// Returns where another search would continue.
+    /// Returns the offset at which a later search would resume in this partition.
     fn position(&self, direction: ScanDirection) -> i64 {
         match direction {
             ScanDirection::Forward => self.matches.front().map_or(self.left.start, |first_match| first_match.offset),
@@ -293,9 +294,10 @@ impl PartitionSearch {
         }
     }
 
-    /// Reads the next chunk. Returns nothing if it takes another try.
+    /// Reads the next chunk of the partition. Returns `None` if the read has to be repeated.
     ///
-    /// A log can only be read forward. So a read backward begins some offsets earlier, and has to reach the part that is done.
+    /// A log can only be read forward. So a backward read begins some offsets earlier, and is valid only if it reaches
+    /// the part that is already scanned.
     async fn read(&mut self, reader: &RecordReader, direction: ScanDirection) -> Result<Option<Chunk>, HttpError> {
         let Range { start, end } = self.left;
         let from = if direction == ScanDirection::Forward { start } else { (end - self.window).max(start) };
@@ -324,7 +326,8 @@ impl PartitionSearch {
         Ok(Some(chunk))
     }
 
-    /// Leaves out the offsets that the log has lost since the start, as by retention.
+    /// Removes the offsets that the log has lost since the search began, for example to retention, from the range left
+    /// to scan.
     async fn follow_log(&mut self, reader: &RecordReader) -> Result<(), HttpError> {
         let partition = std::slice::from_ref(&self.partition);
         let log = reader.locate(partition, Position::Earliest, HTTP_LEADER_WAIT).await.remove(0)?.log;

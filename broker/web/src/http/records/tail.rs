@@ -45,15 +45,16 @@ use crate::http::ticket::ReadingCaller;
 
 /// In a cursor, the offset of a partition whose start is not known yet.
 const UNKNOWN: i64 = -1;
-/// An id is as long as the list of partitions. One is sent after a record for every so many partitions, or after some time.
+/// Limits how often a tail sends its cursor as an event id, because the id grows with the number of partitions. An id
+/// is sent once there was one record per this many partitions, or after `ID_DELAY`.
 const PARTITIONS_PER_RECORD: i64 = 16;
 const ID_DELAY: Duration = Duration::from_secs(1);
 /// How often the leaders are asked about watched partitions, because a follower may lag or be deleted.
 const WATCH_CHECK: Duration = Duration::from_secs(5);
-/// A Fetch that waits costs work for each of its partitions. So it starts after a pause of 1 ms for this many.
+/// A long-polling Fetch costs work for each of its partitions, so it is delayed by 1 ms per this many partitions.
 const PARTITIONS_PER_PAUSE_MS: u64 = 20;
 
-/// `GET /v1/tail`
+/// Handles `GET /v1/tail`: follows topics, and streams their new records as Server-Sent Events.
 pub(in crate::http) async fn tail(
     State(port): State<Port>,
     caller: ReadingCaller,
@@ -150,21 +151,22 @@ struct Tail {
     reader: Arc<RecordReader>,
     filter: Arc<Filter>,
     format: Format,
-    /// Whether it waits for a slow reader. It skips records only if the caller has asked for that.
+    /// Whether the tail waits for a slow reader instead of skipping records. It skips only if the caller has asked for
+    /// that.
     is_lossless: bool,
     is_event_source: bool,
     topics: Vec<Arc<Topic>>,
     /// The image in which the topics and the caller's rights were last checked.
     image: Weak<Image>,
     has_all_partitions: bool,
-    /// The other fields name partitions by their index in this list.
+    /// The state of each partition. The other fields refer to partitions by their index in this list.
     partitions: Vec<PartitionTail>,
     /// Partitions whose next step is not decided.
     unplaced: Vec<usize>,
     /// Partitions that are tried again at `pause_end`.
     paused: Vec<usize>,
     pause_end: Instant,
-    /// Partitions for the next Fetch of each lane. A lane has at most one running Fetch.
+    /// The partitions for the next Fetch on each leader connection. Each connection has at most one Fetch in flight.
     queued: BTreeMap<FetchLane, Vec<usize>>,
     /// Partitions that wait for records in this node's replica. Each has a future in `watches`.
     watched: BTreeSet<usize>,
@@ -172,28 +174,28 @@ struct Tail {
     watch_check: Instant,
     /// Partitions whose leaders have more records.
     behind: BTreeSet<usize>,
-    /// Not sent yet.
+    /// The events that are not sent yet.
     events: EventBuffer,
-    /// What the last fetch has reserved for these events.
+    /// The memory that the last fetch has reserved for the unsent events.
     memory: Option<MemoryShare>,
-    /// When the reader has to get the newest id, if it lacks it.
+    /// The deadline for sending the current cursor as an event id, if the reader does not have it yet.
     id_due: Option<Instant>,
     offsets_since_id: i64,
-    /// How long the reader has held this tail up since it last had all records.
+    /// How long the tail has been blocked by a slow reader since it was last caught up.
     waited: Duration,
 }
 
-/// The answer of a Fetch.
+/// The result of one of a tail's Fetch requests.
 struct FetchedLane {
     lane: FetchLane,
     answers: Vec<FetchedPartition>,
-    /// For its records and their events. A small fetch has none, nor has one that waits for new records.
+    /// The memory reserved for the fetched records and their events. Small fetches and long-polling fetches have none.
     memory: Option<MemoryShare>,
 }
 
 /// The answer of a Fetch for one partition.
 struct FetchedPartition {
-    /// Its index in the partitions of the tail.
+    /// The partition's index in the tail's list of partitions.
     at: usize,
     /// The offset that was asked for.
     from: i64,
@@ -210,12 +212,12 @@ struct PartitionTail {
     needs_recheck: bool,
     /// Whether the last Fetch brought nothing.
     got_nothing: bool,
-    /// The last round in which it was the first of a Fetch.
+    /// The last round of the tail's loop in which this partition came first in a Fetch.
     last_first: Option<usize>,
     failure: Option<FailureStreak>,
 }
 
-/// Errors in a row that may pass.
+/// A series of consecutive retriable errors of one partition.
 struct FailureStreak {
     first: Instant,
     last: Instant,
@@ -265,7 +267,7 @@ impl Tail {
         Ok(())
     }
 
-    /// Returns when there is work even if no record arrives.
+    /// Returns when the tail has to wake up even if no record arrives.
     fn deadline(&self) -> Instant {
         let mut deadline = Instant::now();
         if self.unplaced.is_empty() {
@@ -280,7 +282,7 @@ impl Tail {
         deadline
     }
 
-    /// Takes up the partitions that have waited long enough.
+    /// Reschedules the paused and watched partitions whose wait is over, so that their leaders are asked again.
     fn end_waits(&mut self) {
         let now = Instant::now();
         let before = self.unplaced.len();
@@ -307,7 +309,8 @@ impl Tail {
         self.unplaced.push(at);
     }
 
-    /// Decides the next step of a partition.
+    /// Decides the next step of the partition at index `at`: to pause it, to fetch from its leader, or to watch the
+    /// local replica.
     fn place(&mut self, at: usize) -> Result<(), HttpError> {
         let tail = &mut self.partitions[at];
         let leader = match self.reader.leader(&tail.partition) {
@@ -392,7 +395,7 @@ impl Tail {
         }
     }
 
-    /// Adds new partitions. Fails if a topic is deleted, or the caller has lost its right.
+    /// Adds the new partitions of the tailed topics. Fails if a topic is deleted, or the caller may no longer read it.
     fn follow_topics(&mut self) -> Result<(), HttpError> {
         let image = Arc::downgrade(&self.reader.caller.server.image());
         if image.ptr_eq(&self.image) {
@@ -417,7 +420,7 @@ impl Tail {
         Ok(())
     }
 
-    /// Looks up the positions that partitions have to go to.
+    /// Resolves the pending seeks of partitions to offsets.
     async fn locate(&mut self, retry_time: Duration) -> Result<(), HttpError> {
         let mut seeks: BTreeMap<Position, Vec<usize>> = BTreeMap::new();
         for &at in &self.unplaced {
@@ -536,7 +539,7 @@ impl Tail {
         Ok(())
     }
 
-    /// Adds the position in all partitions to the events, if that is due.
+    /// Adds an event id with the cursor of all partitions to the events, if one is due.
     fn add_id(&mut self) {
         let Some(due) = self.id_due else { return };
         let count = i64::try_from(self.partitions.len()).unwrap_or(i64::MAX);
@@ -562,7 +565,8 @@ impl PartitionTail {
         Self { partition, next, seek, needs_recheck: false, got_nothing: false, last_first: None, failure: None }
     }
 
-    /// Returns its offset in a cursor. After a reconnect, [`UNKNOWN`] stands for `from`, which would skip the first
+    /// Returns this partition's offset for the tail's cursor. A partition that is to start at its earliest offset gets
+    /// 0 instead of [`UNKNOWN`]: after a reconnect, that would stand for the request's `from`, and skip the first
     /// records of an added partition.
     fn resume_offset(&self) -> i64 {
         match (self.next, self.seek) {
@@ -592,8 +596,8 @@ impl PartitionTail {
         }
     }
 
-    /// Returns nothing for an error that may pass. The reader hears of it once, if it lasts longer than an election.
-    /// Any other error ends the tail.
+    /// Filters the outcome of a request for this partition, and returns `Ok(None)` for a retriable error. The reader
+    /// gets one `failure` event if such errors last longer than an election. Any other error ends the tail.
     fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut EventBuffer) -> Result<Option<T>, HttpError> {
         let error = match &outcome {
             Err(error) if is_retriable(&outcome) => error,

@@ -39,7 +39,7 @@ struct ReferenceBody {
     version: i32,
 }
 
-/// Scripts put numbers in quotes, which other registries accept.
+/// Deserializes a version number that may be in quotes. Scripts send such numbers, and other registries accept them.
 fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i32, D::Error> {
     let json = <&RawValue>::deserialize(from)?.get();
     json.trim_matches('"').parse().map_err(|_| D::Error::custom(format!("{json:.40} is no number of a version")))
@@ -108,7 +108,8 @@ fn text(schema: Option<&RawValue>) -> Result<String, RegistryError> {
     Ok(text)
 }
 
-/// A subject without a context is in that of the schema.
+/// Checks and converts the references of a schema that is submitted for the subject `of`. A referenced subject without
+/// a context is in the same context as `of`.
 fn references(given: Vec<ReferenceBody>, of: &SubjectName) -> Result<Vec<Reference>, RegistryError> {
     if given.len() > SOURCES {
         return Err(too_large(format!("the schema has {} references, and the limit is {SOURCES}", given.len())));

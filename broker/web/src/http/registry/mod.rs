@@ -39,7 +39,7 @@ use super::memory::RequestMemory;
 const ANSWER_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// The longest message of an error.
 const MESSAGE_BYTES: usize = 32 << 10;
-/// The first parts of all its paths.
+/// The first path segments of all routes of the schema registry.
 const ROOTS: [&str; 7] = ["associations", "compatibility", "config", "contexts", "mode", "schemas", "subjects"];
 
 type CallResult = Result<Response, CallError>;
@@ -50,7 +50,7 @@ enum CallError {
     Http(HttpError),
 }
 
-/// A request of an admitted caller.
+/// A request to the schema registry, from an authenticated caller.
 struct Call {
     writer: Writer,
     /// The context that the path names, or the default.
@@ -63,7 +63,7 @@ struct Call {
     body: Body,
 }
 
-/// Which versions a list has. A deleted one is soft-deleted.
+/// Which schema versions a listing includes: live ones, soft-deleted ones, or both.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ShownVersions {
     Live,
@@ -85,13 +85,13 @@ impl ShownVersions {
     }
 }
 
-/// The parameters that ask for a part of a list.
+/// The pagination parameters of a registry listing.
 struct ListPage {
     offset: usize,
     limit: Option<usize>,
 }
 
-/// Whether a path is one of the registry.
+/// Whether a path belongs to the schema registry.
 pub(super) fn owns(uri: &Uri) -> bool {
     uri.path().trim_start_matches('/').split('/').next().is_some_and(|first| ROOTS.contains(&first))
 }
@@ -106,7 +106,8 @@ pub(super) async fn serve(State(port): State<Port>, request: Request) -> Respons
     })
 }
 
-/// Gives the registry's form to the errors of the HTTP port, such as a wrong password.
+/// Middleware that rewrites errors of the HTTP port, such as a wrong password, into the schema registry's format on the
+/// registry's routes.
 pub(super) async fn translate_errors(State(port): State<Port>, request: Request, next: Next) -> Response {
     let is_ours = port.is_registry || owns(request.uri());
     let response = next.run(request).await;
@@ -125,7 +126,7 @@ pub(super) async fn translate_errors(State(port): State<Port>, request: Request,
     Response::from_parts(head, error_body(number, &error.message).into())
 }
 
-/// A message may quote the caller's text.
+/// Returns the JSON body of a registry error. The message is truncated, because it may quote the caller's text.
 fn error_body(number: u16, message: &str) -> String {
     let message = &message[..message.floor_char_boundary(MESSAGE_BYTES)];
     sorted(&NumberedError { error_code: number, message }).to_string()
@@ -171,7 +172,8 @@ async fn answer(port: &Port, request: Request) -> CallResult {
     })
 }
 
-/// A test compares these patterns with `openapi.json`.
+/// Dispatches a registry request by its method and path, or returns `None` if no route matches. A test compares these
+/// patterns with `openapi.json`.
 async fn route(call: Call, method: &str, path: &[&str]) -> Option<CallResult> {
     Some(match (method, path) {
         ("GET", [""]) => Ok(reply(&json!({}))),
@@ -228,7 +230,8 @@ impl Call {
         Ok(self.query.choose(name, &[("true", true), ("false", false)])?.unwrap_or(false))
     }
 
-    /// Refuses a parameter of Confluent's registry whose caller would rely on its effect.
+    /// Rejects the request if it sets this unsupported parameter of Confluent's registry, because the caller would rely
+    /// on its effect.
     fn refuse(&self, name: &str) -> Result<(), HttpError> {
         match self.query.get(name).filter(|value| !value.is_empty() && !value.eq_ignore_ascii_case("false")) {
             Some(_) => Err(HttpError::invalid(format!("the parameter {name} is not supported: leave it out"))),
@@ -236,7 +239,7 @@ impl Call {
         }
     }
 
-    /// Reads `deleted` and `deletedOnly`.
+    /// Returns which versions to list, according to the query parameters `deleted` and `deletedOnly`.
     fn shown(&self) -> Result<ShownVersions, HttpError> {
         // Python's client has its own spelling.
         if self.flag("deletedOnly")? || self.flag("deleted_only")? {
@@ -249,7 +252,7 @@ impl Call {
         Ok(ListPage { offset: self.count("offset")?.unwrap_or(0), limit: self.count("limit")? })
     }
 
-    /// Reads a number. A negative one counts as none.
+    /// Parses a numeric query parameter. A negative number counts as absent.
     fn count(&self, name: &str) -> Result<Option<usize>, HttpError> {
         let given: Option<i64> = self.query.parse(name)?;
         Ok(given.and_then(|count| usize::try_from(count).ok()))
@@ -282,7 +285,7 @@ impl From<HttpError> for CallError {
     }
 }
 
-/// For the routes that decode and encode records.
+/// Converts a registry error for the routes that decode and encode records.
 impl From<RegistryError> for HttpError {
     fn from(error: RegistryError) -> Self {
         let code = match error.code.status() {

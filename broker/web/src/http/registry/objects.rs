@@ -19,7 +19,8 @@ pub(super) struct SchemaObject<'a> {
 }
 
 impl<'a> SchemaObject<'a> {
-    /// The schema is in `context`. Its references name their subjects so that both its client and an import find them.
+    /// Builds the JSON object of a schema in `context`. The subjects of its references are named so that both the
+    /// requesting client and an import can find them.
     pub(super) fn of_schema(call: &Call, context: &str, id: i32, definition: &'a Arc<Definition>) -> Self {
         let base = if context == call.context { context } else { "" };
         let mut references = Vec::with_capacity(definition.references.len());

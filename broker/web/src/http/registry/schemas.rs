@@ -17,10 +17,10 @@ use super::subjects::{prefixes, visible};
 use super::{Call, CallResult, ListPage, ShownVersions, reply};
 use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
 
-/// About what the JSON of a version adds to its schema.
+/// The approximate size that the other JSON fields of a version add to its schema's text.
 const FIELD_BYTES: usize = 200;
 
-/// What is asked for about an id.
+/// What a request under `/schemas/ids/{id}` asks for: the schema object, its text, its subjects or its versions.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum IdAnswer {
     Object,
@@ -136,8 +136,9 @@ fn shown_holders<'a>(
     visible.filter(move |holder| or_deleted || reader.image.registry.is_live(holder))
 }
 
-/// Returns the subject that chooses the context of an id, and the version that the answer names. A deserializer that knows nothing
-/// of contexts means the subject of that name that has the id, wherever it is.
+/// Returns the subject that determines the context of a schema id, and the version that the response names. For a
+/// deserializer that does not know about contexts, that is the subject of the given name that has the id, in whichever
+/// context.
 async fn subject_of_id(call: &mut Call, id: i32) -> Result<SubjectName, RegistryError> {
     let given = call.query.get("subject").unwrap_or_default();
     let subject = SubjectName::parse_or_context(given, &call.context)?;

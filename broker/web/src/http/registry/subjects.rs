@@ -181,7 +181,7 @@ pub(super) async fn delete_version(mut call: Call, subject: &str, number: &str) 
     Ok(reply(&deleted.await?.first()))
 }
 
-/// Returns `None` for the latest.
+/// Parses a version in a path. Returns `None` for `latest` or -1.
 fn version_number(text: &str) -> Result<Option<i32>, RegistryError> {
     match text.trim().parse() {
         Ok(number @ 1..) => Ok(Some(number)),
@@ -194,7 +194,7 @@ fn version_number(text: &str) -> Result<Option<i32>, RegistryError> {
     }
 }
 
-/// Whether the metadata of a version has, for each key, the value at the same position.
+/// Whether a version's metadata has each property in `keys`, with the value at the same position in `values`.
 fn has_properties(version: &Version, keys: &[&str], values: &[&str]) -> bool {
     let metadata: Value = serde_json::from_str(&version.definition.metadata).unwrap_or_default();
     keys.iter().zip(values).all(|(key, value)| metadata["properties"][key] == **value)

@@ -16,9 +16,9 @@ use crate::http::limits::{SIGN_ON_PAGE_BYTES, SIGN_ON_TIME};
 #[derive(Serialize, Deserialize)]
 pub(super) struct SignOnAttempt {
     pub(super) secrets: CodeSecrets,
-    /// The page to return to: what follows the `#` in the console's address. So it can name no other site.
+    /// The console page to return to, as the part of its address after the `#`. So it cannot redirect to another site.
     pub(super) page: String,
-    /// Whether it asks for a refresh token.
+    /// Whether the sign-on asks the identity provider for a refresh token.
     #[serde(default)]
     pub(super) is_renewable: bool,
     ends_ms: i64,
@@ -38,7 +38,7 @@ impl SignOnAttempt {
         Ok(Self { secrets: CodeSecrets::random(), page: page.to_owned(), is_renewable, ends_ms })
     }
 
-    /// Returns the value of the cookie.
+    /// Encodes and signs this sign-on attempt, and returns it as the value of its cookie.
     pub(super) fn sign(&self, server: &Server) -> Result<String, HttpError> {
         let text = URL_SAFE_NO_PAD.encode(json!(self).to_string());
         let no_secret = "the cluster has not stored its secret yet: try again";

@@ -55,7 +55,8 @@ pub(super) fn router() -> Router<Port> {
         )
 }
 
-/// `GET /v1/sso`. It needs no login, and says nothing that the address of the provider's login page would not.
+/// Handles `GET /v1/sso`: tells clients how to use single sign-on. It needs no login, and reveals nothing that the
+/// address of the provider's login page would not.
 pub(super) async fn describe(State(port): State<Port>) -> Result<Json<SignOnOffer>, HttpError> {
     let server = port.server()?;
     let login_url = ConsoleSignOn::of(server).ok().map(|console| console.address(LOGIN).into());
@@ -76,7 +77,7 @@ fn device_client(settings: &SsoSettings) -> Option<DeviceClient> {
     })
 }
 
-/// Sends the browser to the provider.
+/// Begins a single sign-on by redirecting the browser to the identity provider.
 async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
     let server = port.server()?;
     let console = ConsoleSignOn::of(server)?;
@@ -89,7 +90,7 @@ async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
     console.redirect(server, request, &attempt).await
 }
 
-/// A person reads these errors, not a script.
+/// Formats a sign-on error as plain text, because a person reads it in the browser.
 fn as_text(error: HttpError) -> impl IntoResponse {
     (error.status, format!("Single sign-on failed: {error}\n"))
 }
@@ -122,7 +123,7 @@ impl<'a> ConsoleSignOn<'a> {
         Ok(([cookie], Redirect::to(address.as_str())).into_response())
     }
 
-    /// Checks the ID token. Returns a login without an end, and how long that token lasts.
+    /// Checks the ID token. Returns a login without an expiry time, and the token's remaining lifetime.
     async fn login_of(
         self,
         server: &Server,
@@ -146,7 +147,8 @@ impl<'a> ConsoleSignOn<'a> {
         Ok((login, token.lifetime))
     }
 
-    /// Returns where browsers reach a path. That never depends on a request, whose sender chooses its `Host`.
+    /// Returns the public URL of a path. It comes from the settings and never from a request, whose sender controls the
+    /// `Host` header.
     fn address(self, path: &str) -> Url {
         let mut address = self.url.clone();
         address.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));

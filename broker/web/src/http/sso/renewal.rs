@@ -16,7 +16,8 @@ use crate::http::error::HttpError;
 use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PATIENCE, RENEWAL_PAUSE, RENEWAL_TIME};
 use crate::http::session_secret::SessionSecret;
 
-/// Afterwards the session is renewed, or another request is at it.
+/// Renews a session at the identity provider. On success, either the session is renewed, or another request is renewing
+/// it.
 pub(in crate::http) async fn renew(
     sessions: Arc<BrowserSessions>,
     server: Arc<Server>,
@@ -66,7 +67,8 @@ pub(in crate::http) async fn renew(
     Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}")))
 }
 
-/// Adds to `update` what the provider has said, also if it fails later.
+/// Refreshes a session's tokens at the identity provider. What the provider returns is added to `update`, even if a
+/// later step fails.
 async fn ask_provider(
     server: &Server,
     secret: &SessionSecret,
@@ -94,7 +96,8 @@ async fn ask_provider(
     Ok(())
 }
 
-/// Returns how long the new ID token lasts. A provider need not send one.
+/// Checks that refreshed tokens belong to the session's user, and adds the user's current groups to `update`. Returns
+/// the lifetime of the new ID token, or `Duration::MAX` if the provider sent none.
 async fn check_user(
     server: &Server,
     console: ConsoleSignOn<'_>,
@@ -130,7 +133,8 @@ async fn check_user(
     Ok(lifetime)
 }
 
-/// This node keeps a new login alone.
+/// Returns the error for a session that cannot be renewed without a controller. It asks for a new login, which this
+/// node can store on its own.
 fn without_controller() -> HttpError {
     HttpError::needs_login("the session cannot be renewed while the cluster has no controller: log in again")
 }

@@ -12,7 +12,8 @@ use crate::http::browser_sessions::BrowserSessions;
 /// Part of what Dex says about a refresh token that it has replaced or revoked.
 const UNKNOWN_TOKEN: &str = "already been claimed by another client";
 
-/// Supersedes the older sessions of a user who has just logged in, so that they stay valid after a logout of the new one.
+/// Marks the older sessions of a user who has just logged in as superseded, so that they are no longer renewed and stay
+/// valid after a logout of the new session.
 pub(super) async fn keep_older(sessions: &BrowserSessions, server: &Arc<Server>, user: &str) {
     let mut older = sessions_of(server, user);
     let Some(newest) = older.pop() else { return };
@@ -25,7 +26,8 @@ pub(super) async fn keep_older(sessions: &BrowserSessions, server: &Arc<Server>,
     }
 }
 
-/// Supersedes a session whose renewal was rejected for this reason. Returns false if no newer login explains that.
+/// Marks a session as superseded if its renewal was rejected because a newer login has replaced its refresh token.
+/// Returns `false` if no newer login explains `reason`.
 pub(super) fn keep(server: &Server, stored: &StoredLogin, reason: &str, update: &mut LoginUpdate) -> bool {
     let Some(newest) = sessions_of(server, &stored.user).pop() else { return false };
     let is_replaced = reason.contains(UNKNOWN_TOKEN) && newest.last_ms() > stored.last_ms();
@@ -35,7 +37,7 @@ pub(super) fn keep(server: &Server, stored: &StoredLogin, reason: &str, update: 
     is_replaced
 }
 
-/// Ends the superseded sessions that are older than one that the provider has ended.
+/// Ends the user's superseded sessions that are older than the session `ended`, which the identity provider has ended.
 pub(super) async fn end_older(sessions: &BrowserSessions, server: &Arc<Server>, ended: &StoredLogin) {
     for stored in sessions_of(server, &ended.user) {
         if is_superseded(&stored) && stored.last_ms() < ended.last_ms() {
@@ -50,7 +52,8 @@ fn supersede(stored: &StoredLogin, newest: &StoredLogin, update: &mut LoginUpdat
     update.has_all_groups = Some(newest.has_all_groups);
 }
 
-/// This also holds for any other session after its last renewal.
+/// Whether a session is no longer renewed, because a newer login has replaced its refresh token. This is also true of
+/// any other session after its last renewal.
 fn is_superseded(stored: &StoredLogin) -> bool {
     stored.ends_ms == stored.last_ms()
 }

@@ -64,7 +64,8 @@ impl Directory {
         Ok(())
     }
 
-    /// Two writers with different ideas of the current version would each delete files that the other needs.
+    /// Fails if the location has metadata files of a catalog. Two writers that disagree on the current version would
+    /// each delete files that the other needs.
     pub(crate) async fn check_no_catalog(&self) -> Result<()> {
         let names = self.files.list_metadata("").await?;
         let Some(name) = names.iter().find(|name| is_named_by_catalog(name)) else { return Ok(()) };
@@ -141,7 +142,7 @@ impl Directory {
         Ok(Some(Version { metadata, location, bytes, config: Properties::new(), is_restricted: false }))
     }
 
-    /// Tells readers that do not list which version to read.
+    /// Writes the version hint file, from which readers that do not list the folder learn the current version.
     pub(crate) async fn write_hint(&self, version: &Version) -> Result<()> {
         self.files.write(&self.files.in_metadata(HINT), version.number().to_string().into()).await
     }
@@ -169,7 +170,8 @@ impl Directory {
         Ok(versions)
     }
 
-    /// All writers of a table must choose the same name, or none would fail.
+    /// Returns the location of the metadata file for a version number. All writers must choose the same name, or
+    /// concurrent commits would not conflict.
     fn location_of(&self, number: u64, metadata: &Metadata) -> String {
         let codec = if metadata.is_compressed() { ".gz" } else { "" };
         self.files.in_metadata(&format!("v{number}{codec}.metadata.json"))
@@ -197,7 +199,8 @@ fn kept_versions(metadata: &Metadata) -> usize {
         .map_or(METADATA_VERSIONS, |count| count.max(1) as usize)
 }
 
-/// A catalog's metadata files begin with their number, and ours with `v`.
+/// Whether a metadata file was named by a catalog. Such names begin with their number, while Highwater's begin with
+/// `v`.
 fn is_named_by_catalog(name: &str) -> bool {
     name.contains(".metadata.json") && name.starts_with(|first: char| first.is_ascii_digit())
 }

@@ -39,7 +39,7 @@ struct OAuth {
 
 struct IssuedToken {
     text: String,
-    /// When half of its time is over.
+    /// When to renew the token: after half of its lifetime.
     renew_at: Instant,
 }
 
@@ -53,12 +53,12 @@ enum Keys {
 pub(super) struct Answer {
     pub status: StatusCode,
     pub body: Bytes,
-    /// What the request had that an error must not repeat.
+    /// The secret that the request contained, which must be kept out of error messages.
     secret: Option<String>,
 }
 
 impl Session {
-    /// `base` is the catalog's URL up to `/v1`.
+    /// Creates a session with a REST catalog. `base` is the catalog's URL up to `/v1`.
     pub(super) fn new(address: &CatalogAddress, base: &str) -> Result<Self> {
         let proof = match &address.login {
             Login::None => Proof::None,
@@ -168,12 +168,12 @@ impl Session {
 }
 
 impl Answer {
-    /// A catalog answers in JSON. A proxy that cannot reach it does not.
+    /// Whether the response body is JSON. A catalog answers in JSON, while a proxy that cannot reach it does not.
     pub(super) fn is_json(&self) -> bool {
         serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_ok()
     }
 
-    /// Returns the body of a success. `action` follows "cannot".
+    /// Returns the body of a successful response, or else an error. `action` completes the message "cannot …".
     pub(super) fn success(self, action: &str) -> Result<Bytes> {
         let (kind, advice): (fn(String) -> Error, _) = match self.status.as_u16() {
             200..=299 => return Ok(self.body),
@@ -226,7 +226,8 @@ pub(super) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// An error does not repeat the URL, which may have a password in it.
+/// Checks that a URL is HTTP or HTTPS, without credentials, a query or a fragment. The error does not repeat the URL,
+/// which may contain a password.
 pub(super) fn checked_url<'a>(what: &str, url: &'a str) -> Result<&'a str> {
     let url = url.trim();
     let is_http = url.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")));

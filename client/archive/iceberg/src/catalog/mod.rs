@@ -26,7 +26,7 @@ pub(crate) struct Version {
     pub location: String,
     /// The file, where there is no catalog.
     bytes: Bytes,
-    /// What a catalog says about the table's files. It may have keys.
+    /// The catalog's configuration for the table's files. It may contain S3 credentials.
     config: Properties,
     /// Whether a catalog wants to choose the rows and columns that a reader sees.
     pub is_restricted: bool,
@@ -42,7 +42,7 @@ impl Version {
 }
 
 impl Catalog {
-    /// Returns `None` for a folder that does not exist.
+    /// Opens the catalog or the directory that holds a table. Returns `None` for a local folder that does not exist.
     pub(crate) async fn open(address: &TableAddress) -> Result<Option<Self>> {
         Ok(match address {
             TableAddress::Folder(path) => Directory::in_folder(path)?.map(Self::Directory),

@@ -14,7 +14,8 @@ use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::{self, Update};
 use crate::{CatalogAddress, Error, Files, Login, Result, S3Options, Schema};
 
-/// Catalogs send parts of a path with slashes and escapes, but not all of them escape these.
+/// The characters to percent-encode in a catalog setting that becomes part of a URL path. Catalogs send such settings
+/// with slashes and escapes already in them, but not all of them escape these characters.
 const NOT_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'|').add(b'?').add(b'#').add(b'"').add(b'<').add(b'>');
 
 pub(crate) struct Rest {
@@ -30,7 +31,7 @@ pub(crate) struct Rest {
     label: String,
     /// The catalog's settings for all tables.
     config: Properties,
-    /// Glue does not choose the location of a new table, except in S3 Tables.
+    /// Whether the client must choose the location of a new table. AWS Glue does not choose one, except in S3 Tables.
     needs_location: bool,
 }
 
@@ -39,7 +40,7 @@ pub(crate) struct Rest {
 struct LoadedTable<'a> {
     #[serde(borrow)]
     metadata: &'a RawValue,
-    /// A staged table has none.
+    /// The location of the table's metadata file, or `None` for a staged table.
     metadata_location: Option<String>,
     #[serde(default)]
     config: Value,
@@ -179,7 +180,7 @@ impl Rest {
         Ok(())
     }
 
-    /// Returns `None` for a conflict.
+    /// Sends a POST request to the catalog and returns the response body, or `None` for a conflict (HTTP 409).
     async fn post(&self, url: &str, body: &Value, action: &str) -> Result<Option<Bytes>> {
         let answer = self.session.send(url, Some(body)).await?;
         if answer.status == StatusCode::CONFLICT {

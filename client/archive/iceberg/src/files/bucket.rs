@@ -22,12 +22,12 @@ pub(super) struct Bucket {
 
 struct Client {
     s3: Arc<S3>,
-    /// Only handed-out keys have it.
+    /// When to renew the credentials. It is set only for credentials that the catalog has vended.
     renew_at: Option<Instant>,
 }
 
 impl Bucket {
-    /// `config` is what the catalog says about the table's files.
+    /// Creates the client for a table's S3 bucket. `config` is the catalog's configuration for the table's files.
     pub(super) fn open(
         name: &str,
         options: &S3Options,
@@ -38,7 +38,7 @@ impl Bucket {
         Ok(Self { name: name.to_owned(), options: options.clone(), renew, client })
     }
 
-    /// Returns a client whose keys have at least half of their time left.
+    /// Returns an S3 client whose credentials have at least half of their lifetime left.
     pub(super) async fn s3(&self) -> Result<Arc<S3>> {
         let mut client = self.client.lock().await;
         if let Some(renew) = &self.renew

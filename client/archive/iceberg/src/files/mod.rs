@@ -34,9 +34,9 @@ type ConfigFuture = Pin<Box<dyn Future<Output = Result<Properties>> + Send>>;
 
 #[derive(Clone)]
 pub struct Files {
-    /// Has no `/` at its end.
+    /// The table's location, without a trailing `/`.
     location: Arc<str>,
-    /// A folder has none.
+    /// The table's S3 bucket, or `None` if the table is in a local folder.
     bucket: Option<Arc<Bucket>>,
     pub(crate) stamp: Stamp,
 }
@@ -86,7 +86,8 @@ impl Files {
         bucket.s3().await.map(Some)
     }
 
-    /// `renew` replaces the keys that `config` may have.
+    /// Opens the files of the table at `location`. `config` may contain credentials from the catalog, and `renew`
+    /// fetches new ones.
     pub(crate) fn open(
         location: &str,
         options: &S3Options,
@@ -134,7 +135,8 @@ impl Files {
         self.run(location, Request::Write(bytes)).await.map(drop)
     }
 
-    /// Returns false if the file exists. That may be this very call's work, because a request may arrive twice.
+    /// Creates a file unless it exists, and returns false if it does. This very call may have created it, because a
+    /// request may arrive twice.
     pub(crate) async fn create(&self, location: &str, bytes: Bytes) -> Result<bool> {
         Ok(matches!(self.run(location, Request::Create(bytes)).await?, Reply::Done))
     }
@@ -246,7 +248,7 @@ impl<'a> Address<'a> {
     }
 }
 
-/// Blocks. `root` is the table's folder.
+/// Runs a file request on the local file system, with blocking I/O. `root` is the table's folder.
 fn run_in_folder(root: &Path, path: &Path, request: Request) -> io::Result<Reply> {
     match request {
         Request::Read => files::read(path).map(Reply::Bytes),

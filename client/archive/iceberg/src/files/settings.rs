@@ -9,7 +9,7 @@ use http::Uri;
 use crate::format::metadata::Properties;
 use crate::{Error, Result};
 
-/// What the names begin with of the settings that decide who can read a file, and that we cannot follow.
+/// The name prefixes of the unsupported settings that control who can read a file.
 const UNSUPPORTED: [&str; 7] = [
     "client.assume-role.arn",
     "encryption.key-id",
@@ -27,7 +27,8 @@ const FOLDERS: [(&str, &str); 4] = [
     ("write.metadata.path", "metadata"),
 ];
 
-/// `location` is that of the table, if it has one yet.
+/// Fails if the catalog or the table has a storage setting that the archiver cannot follow. `location` is the table's
+/// location, if it has one yet.
 pub(crate) fn check(settings: &Properties, location: Option<&str>) -> Result<()> {
     for (full_name, value) in settings {
         let name = full_name.trim_start_matches("table-default.").trim_start_matches("table-override.");

@@ -21,7 +21,7 @@ pub(crate) const DELETED: i32 = 2;
 /// What we call the one field of a partition. Readers find it by its id.
 pub(crate) const DAY_FIELD: &str = "kafka_timestamp_day";
 
-/// A value that we only carry from one file to the next.
+/// A manifest field that is not interpreted, only copied from one manifest to the next.
 type Carried = Option<Box<RawValue>>;
 
 /// A line of a manifest list.
@@ -180,7 +180,7 @@ impl Entry {
         count["value"].as_u64()
     }
 
-    /// Means something only in a manifest that is partitioned by day.
+    /// Returns the day of the entry's file. It is meaningful only in a manifest that is partitioned by day.
     pub(crate) fn day(&self) -> Option<i32> {
         self.data_file.partition.values().next()?.as_i64()?.try_into().ok()
     }

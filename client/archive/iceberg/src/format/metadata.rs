@@ -100,7 +100,7 @@ impl Metadata {
         Self::parse(json.to_string().as_bytes()).expect("our own metadata is valid")
     }
 
-    /// Takes JSON, also in gzip.
+    /// Parses table metadata from JSON, which may be gzip-compressed.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Self, String> {
         #[derive(Deserialize)]
         #[serde(rename_all = "kebab-case")]
@@ -192,7 +192,7 @@ impl Metadata {
 }
 
 impl Snapshot {
-    /// Is false only if the summary says that the table is empty.
+    /// Whether the table may have rows in this snapshot. It is false only if the summary says that the table is empty.
     pub(crate) fn may_have_rows(&self) -> bool {
         self.summary.get("total-records").is_none_or(|rows| rows != "0")
     }

@@ -99,7 +99,8 @@ fn main_at(base: &Metadata, snapshot: &Snapshot) -> Value {
     main
 }
 
-/// Keeps what the current schema has beside its fields, such as `identifier-field-ids`.
+/// Returns the JSON of a new schema version with the fields of `schema`. It keeps the current schema's other
+/// attributes, such as `identifier-field-ids`.
 fn next_schema(base: &Metadata, schema: &Schema) -> Value {
     let mut json = base.schema_json(base.current_schema_id).cloned().unwrap_or_else(|| schema.to_json());
     json["schema-id"] = next_schema_id(base).into();

@@ -80,7 +80,8 @@ impl Table {
         Ok(Expired { snapshots: gone.len(), files })
     }
 
-    /// Returns files before the files that name them, so that a deletion that fails can be repeated.
+    /// Returns the files that only the `gone` snapshots refer to, and none of the `keepers`. Each file comes before the
+    /// files that refer to it, so that a failed deletion can be retried.
     async fn files_only_in(&self, gone: &[&Snapshot], keepers: &[&Snapshot]) -> Result<Vec<String>> {
         debug_assert!(
             ids_of(gone.iter().copied()).is_disjoint(&ids_of(&self.metadata().snapshots)),
@@ -126,7 +127,7 @@ impl Table {
         Ok(garbage)
     }
 
-    /// Returns the same for each spelling of a file's location, such as `s3://` and `s3a://`.
+    /// Returns a name for a file that is the same for every spelling of its location, such as `s3://` and `s3a://`.
     fn name(&self, location: &str) -> String {
         self.files.name_of(location).unwrap_or(location).to_owned()
     }
@@ -217,7 +218,7 @@ fn ids_of<'a>(snapshots: impl IntoIterator<Item = &'a Snapshot>) -> HashSet<i64>
     snapshots.into_iter().map(|snapshot| snapshot.snapshot_id).collect()
 }
 
-/// Another program may be deleting the same files.
+/// Treats a missing file as an empty list, because another program may be deleting the same files.
 fn unless_missing<T>(listed: Result<Vec<T>>) -> Result<Vec<T>> {
     match listed {
         Err(Error::Missing(_)) => Ok(Vec::new()),

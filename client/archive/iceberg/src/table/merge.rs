@@ -12,7 +12,7 @@ use crate::{DataFile, Error, Files, Result};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Merge {
     pub day: Option<i32>,
-    /// The oldest first, and without their `columns`.
+    /// The files to merge, the oldest first and without their `columns`.
     pub files: Vec<DataFile>,
 }
 
@@ -54,7 +54,8 @@ impl Table {
         Ok(merges)
     }
 
-    /// Replaces files by others with the same rows. After [`Outcome::Overtaken`], leave these merges out.
+    /// Commits merged files in place of the files with the same rows. After [`Outcome::Overtaken`], the caller must
+    /// skip these merges.
     pub async fn replace(&mut self, old: &[Merge], new: &[DataFile]) -> Result<Outcome> {
         if new.is_empty() || rows_by_day(old.iter().flat_map(|merge| &merge.files)) != rows_by_day(new.iter()) {
             return Err(Error::Invalid("cannot replace files by others with other numbers of rows".to_owned()));
@@ -151,7 +152,7 @@ fn rows_by_day<'a>(files: impl Iterator<Item = &'a DataFile>) -> BTreeMap<Option
     rows
 }
 
-/// Groups files of one day, of which the largest comes first.
+/// Groups the small files of one day into merges. `files` must be sorted with the largest first.
 fn merges_of(files: &[&SmallFile]) -> Vec<Merge> {
     // A file waits until the smaller ones together have its size. So each rewrite of a row doubles its file.
     let mut smaller_bytes: u64 = files.iter().map(|small| small.file.bytes).sum();

@@ -266,7 +266,7 @@ impl Table {
         }
     }
 
-    /// Returns `None` if the table has changed.
+    /// Makes one attempt to commit a change. Returns `None` if the table was changed concurrently.
     async fn try_commit(&mut self, change: &Change<'_>) -> Result<Option<Outcome>> {
         let updates = match self.plan(change).await? {
             Plan::Done(outcome) => return Ok(Some(outcome)),
@@ -349,7 +349,8 @@ impl TableState {
     }
 }
 
-/// Returns a random share of a pause that doubles, which keeps two writers from meeting again.
+/// Returns the pause before retrying a commit: exponential backoff with jitter, so that two writers do not conflict
+/// again.
 fn commit_pause(tries: u32) -> Duration {
     let longest = COMMIT_PAUSE * (1 << (tries - 1));
     let share = u32::from(Uuid::new_v4().as_bytes()[0]);

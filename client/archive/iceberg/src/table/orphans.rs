@@ -11,7 +11,8 @@ use crate::{Result, epoch_ms};
 const SEARCHED: &str = "highwater.orphans.searched-ms";
 
 impl Table {
-    /// Returns how many it has deleted. Unless a search is due, it sends no request.
+    /// Deletes old files of Highwater that no snapshot refers to, and returns their number. Unless a search is due, it
+    /// sends no request.
     pub async fn delete_orphans(&mut self, now: SystemTime) -> Result<usize> {
         let now_ms = epoch_ms(now);
         let searched_ms = self.searched_ms.max(self.metadata().number_property(SEARCHED));
@@ -41,13 +42,15 @@ impl Table {
         Ok(deleted)
     }
 
-    /// Nessie shows only the newest snapshot of one branch.
+    /// Whether unreferenced files must be kept: with `gc.enabled=false`, or in a Nessie catalog, which shows only the
+    /// newest snapshot of one branch.
     fn keeps_garbage(&self) -> bool {
         self.metadata().has_property("gc.enabled", "false")
             || self.properties().keys().any(|name| name.starts_with("nessie."))
     }
 
-    /// It compares only the last part of a location, which is unique, and has only one spelling.
+    /// Returns the locations that no snapshot refers to. It compares only the file names, which are unique and have
+    /// only one spelling.
     async fn unnamed(&self, locations: &[String]) -> Result<Vec<String>> {
         let mut left: HashMap<_, _> = locations.iter().map(|location| (last_part(location), location)).collect();
         let mut seen = HashSet::new();

@@ -3,7 +3,8 @@
 use crate::Offsets;
 use crate::format::metadata::{Metadata, Properties, Snapshot};
 
-/// Is in the summary of each of our snapshots, and among the table's properties.
+/// The key of the archived offsets, both in the summary of each snapshot that an archiver writes and in the table's
+/// properties.
 pub(super) const OFFSETS: &str = "highwater.offsets";
 /// The property with the sequence number of the snapshot that has set [`OFFSETS`] last.
 const SEQUENCE_NUMBER: &str = "highwater.offsets.sequence-number";

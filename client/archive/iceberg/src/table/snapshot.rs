@@ -162,7 +162,7 @@ const MEASURES: [Measure; 3] = [
     },
 ];
 
-/// A total is left out if the parent lacks it.
+/// Returns the summary of a new snapshot. A total is left out if the parent snapshot lacks it.
 fn summary(parent: Option<&Snapshot>, added: &[DataFile], removed: Option<&[DataFile]>) -> Properties {
     let operation = if removed.is_some() { "replace" } else { "append" };
     let mut summary = Properties::from([("operation".to_owned(), operation.to_owned())]);
@@ -188,7 +188,7 @@ fn summary(parent: Option<&Snapshot>, added: &[DataFile], removed: Option<&[Data
     summary
 }
 
-/// Before the first snapshot, each total is 0.
+/// Reads a total from a snapshot's summary. Without a snapshot, as before the first one, each total is 0.
 fn total_of(snapshot: Option<&Snapshot>, name: &str) -> Option<u64> {
     let Some(snapshot) = snapshot else { return Some(0) };
     snapshot.summary.get(name)?.parse().ok()

@@ -7,10 +7,11 @@ use super::progress::is_ours;
 use crate::Result;
 
 const NEWEST_FILES: usize = 24;
-/// The summaries of our snapshots pass it on, since the other program's snapshot expires.
+/// The summary key with the id of the newest snapshot in which another program changed rows. Each archiver snapshot
+/// copies it forward, because that program's snapshot expires.
 pub(super) const FOREIGN_CHANGE: &str = "highwater.foreign-snapshot-id";
 
-/// Of the data files of the current snapshot.
+/// Statistics about the data files of the current snapshot.
 #[derive(Default)]
 pub struct Survey {
     /// The values of one column that are not null, as far as the manifests count them.

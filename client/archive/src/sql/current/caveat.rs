@@ -13,7 +13,7 @@ pub(super) enum Caveat {
     Base64,
 }
 
-/// The columns of each doubt.
+/// The possible inaccuracies of the view of current rows, each with the columns that it affects.
 #[derive(Default)]
 pub(super) struct Caveats<'a>(BTreeMap<Caveat, Vec<&'a str>>);
 

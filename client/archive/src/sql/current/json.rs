@@ -11,7 +11,7 @@ use crate::limits;
 use crate::rows::json::{Json, Kind, Token};
 use crate::sql::script::quoted_text;
 
-/// What the events so far tell about their table.
+/// What the JSON change events seen so far reveal about their database table, such as its columns and keys.
 #[derive(Default)]
 pub(in crate::sql) struct JsonEvents {
     /// The event that names the columns, and its [`ChangeEvent::rank`].
@@ -109,7 +109,7 @@ impl JsonEvents {
         warnings
     }
 
-    /// Returns whether it is the event of a row.
+    /// Adds a record's value to the statistics. Returns whether it is a change event for a row.
     fn add_value(&mut self, value: Json<'_>) -> bool {
         let Some(event) = ChangeEvent::parse(value) else {
             let payload = value.member("payload").unwrap_or(value);

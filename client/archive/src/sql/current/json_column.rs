@@ -10,9 +10,10 @@ use crate::rows::json::{Json, Kind};
 use crate::rows::{DECIMAL_DIGITS, OPEN_SCALE, decimal_text, number};
 use crate::sql::script::quoted_text;
 
-/// PostgreSQL moves values out of a row of about 2,000 bytes, the longest first. JSON may be shorter than what it stores.
+/// The size above which a JSON array may be stored out of line by PostgreSQL (TOAST). PostgreSQL moves values out of a
+/// row of about 2,000 bytes, the longest first, and JSON may be shorter than what it stores.
 const LONG_ARRAY_BYTES: usize = 250;
-/// The base64 of a decimal with 38 digits.
+/// The length of a decimal with 38 digits in base64.
 const DECIMAL_BASE64_BYTES: usize = 24;
 
 #[derive(Clone, Copy)]
@@ -28,7 +29,7 @@ pub(super) struct EventFacts {
 pub(super) struct JsonColumn {
     cells: u64,
     is_in_snapshot: bool,
-    /// Of the newest cell that is not null.
+    /// The kind of the newest cell that is not null.
     kind: Option<CellKind>,
     kind_time_ms: Option<i64>,
     has_several_kinds: bool,
@@ -46,12 +47,12 @@ pub(super) struct JsonColumn {
 enum CellKind {
     Boolean,
     Number,
-    /// An object of `scale` and `value`.
+    /// A Kafka Connect decimal, written as an object with `scale` and `value`.
     Decimal,
     Text,
 }
 
-/// What it takes to hold some numbers.
+/// The precision and range needed to hold all numbers seen in a column.
 #[derive(Default)]
 struct Numbers {
     whole_digits: u32,
@@ -59,7 +60,7 @@ struct Numbers {
     has_fraction: bool,
     exceeds_long: bool,
     exceeds_double: bool,
-    /// With too many digits, or such as `"NaN"`.
+    /// Whether a number does not fit a decimal, because it has too many digits or is a value such as `"NaN"`.
     exceeds_decimal: bool,
 }
 
@@ -117,7 +118,8 @@ impl JsonColumn {
         }
     }
 
-    /// `rows` counts the events of the whole table.
+    /// Adds the reasons why this column's values may be wrong in the view. `rows` is the number of events of the whole
+    /// table.
     pub(super) fn add_caveats<'a>(&self, name: &'a str, has_schema: bool, rows: u64, caveats: &mut Caveats<'a>) {
         caveats.add_if(self.cells < rows && !self.is_in_snapshot, Caveat::Lacking, name);
         caveats.add_if(self.has_several_kinds || self.has_several_declarations, Caveat::Retyped, name);
@@ -175,7 +177,8 @@ impl JsonColumn {
         format!("{text}::{kind}")
     }
 
-    /// The older events of a table were not seen. There, the query fails rather than round a number, or compare it as text.
+    /// Returns the SQL that casts a cell to the type inferred from the values seen. Older events in a table were not
+    /// seen, so for them the query fails rather than round a number or compare it as text.
     fn by_values(&self, name: &str, cell: &str) -> String {
         let text = format!("({cell} ->> '$')");
         let numbers = &self.numbers;

@@ -14,16 +14,16 @@ pub(super) use schema::changes_of_columns;
 use super::script::{quoted_name, quoted_text};
 use crate::limits;
 
-/// What the query needs.
+/// The DuckDB macros that the query for current rows uses.
 pub(super) const MACROS: &str = include_str!("macros.sql");
 /// The key of a record, from its bytes.
 const UNDECODED_KEY: &str = "highwater_key(kafka_key, has_schema_ids)";
 
 /// Expressions of SQL for the parts of an event.
 pub(super) struct Changes {
-    /// A struct of `op` and `source`.
+    /// The SQL expression for an event's envelope: a struct of `op` and `source`.
     envelope: String,
-    /// A struct of `names` and `cells`.
+    /// The SQL expression for an event's key: a struct of `names` and `cells`.
     key: String,
     is_key_decoded: &'static str,
     /// The row's cell in the column `name`, as a key would have it.
@@ -39,14 +39,15 @@ pub(super) struct Changes {
 
 struct Column {
     name: String,
-    /// Its cell in one event.
+    /// The SQL expression for the column's cell in one event.
     cell: String,
-    /// Its value in the view, from the [`newest_cell`].
+    /// The SQL expression for the column's typed value in the view, computed from the [`newest_cell`].
     typed: String,
 }
 
 impl Changes {
-    /// `repeats` says that the records are of two logs, whose offsets cannot be compared.
+    /// Returns the SQL query for the current rows of the database table. `repeats` says that `records` come from two
+    /// logs, whose offsets cannot be compared.
     pub(super) fn query(&self, records: &str, repeats: bool) -> String {
         let history = format!(
             include_str!("history.sql"),

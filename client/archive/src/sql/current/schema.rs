@@ -8,7 +8,8 @@ use crate::rows::Drift;
 use crate::rows::kafka::DECODED_KEY;
 use crate::sql::script::quoted_text;
 
-/// The errors of the key come last, so a list that was cut may have lost them.
+/// The SQL condition that a row's key was decoded without errors. The key's errors come last in `kafka_error`, so a
+/// truncated list may have lost them, and fails the condition too.
 const IS_KEY_DECODED: &str =
     "kafka_key_decoded IS NOT NULL AND NOT regexp_matches(coalesce(kafka_error, ''), 'kafka_key_decoded| more$')";
 
@@ -74,7 +75,8 @@ fn lacks_placeholder(kind: &Type) -> bool {
     !matches!(item.kind, Type::String | Type::Binary | Type::Long | Type::Date)
 }
 
-/// The bytes of a key change with its schema, so its cells count, if all keys have them.
+/// Returns the SQL expression that identifies a row by its key. It uses the decoded fields if all keys were decoded,
+/// because a key's bytes change with its schema.
 fn decoded_key(fields: &[Field], has_changed: bool) -> String {
     let names = names(fields);
     let cells = if fields.is_empty() { format!("[{DECODED_KEY}::VARCHAR]") } else { texts(DECODED_KEY, fields) };

@@ -2,17 +2,17 @@
 
 use super::number::{DecimalMark, Number};
 
-/// Beside these, a number is no version, time or list.
+/// Unit and currency symbols. Digits next to one of them are an amount, not a version, a time or a list.
 const UNITS: [char; 12] = ['%', '‰', '€', '$', '£', '¥', '₹', '₽', '₺', '₩', '₴', '°'];
-/// What else may stand before the digits.
+/// Signs other than units that may precede the digits of an amount.
 const SIGNS: &str = "+-−–(<>≤≥~±";
 const MAX_AMOUNT_BYTES: usize = 40;
 const MAX_UNIT_CHARACTERS: usize = 6;
 
 pub(super) struct Amount {
-    /// The only decimal mark with which it can be read.
+    /// The decimal mark of the amount, if only one of point and comma can parse it.
     pub mark: Option<DecimalMark>,
-    /// Whether it has one of the [`UNITS`], or the code of a currency.
+    /// Whether the amount has one of the [`UNITS`] or a currency code.
     pub has_known_unit: bool,
 }
 
@@ -49,7 +49,7 @@ fn is_currency(word: &str) -> bool {
     word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase())
 }
 
-/// As in `1,23,456.50`.
+/// Whether the digits use Indian digit grouping, as in `1,23,456.50`.
 fn has_indian_groups(digits: &str) -> bool {
     let whole = digits.split_once('.').map_or(digits, |(whole, _)| whole);
     matches!(whole.as_bytes(), [.., b',', _, _, b',', _, _, _])

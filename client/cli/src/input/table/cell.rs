@@ -16,9 +16,10 @@ pub(super) enum CellType {
 #[derive(Clone, Copy)]
 pub(super) struct CellFormat {
     pub kind: CellType,
-    /// By a schema or a flag. Then `007` is a number, and `1` a boolean.
+    /// Whether the type was declared by a schema or a flag, rather than inferred. With a declared type, `007` can be a
+    /// number and `1` a boolean.
     pub is_declared: bool,
-    /// `None` reads a decimal point, and no comma.
+    /// The decimal mark. With `None`, a decimal point is accepted and a comma is not.
     pub mark: Option<DecimalMark>,
 }
 
@@ -32,7 +33,7 @@ impl CellType {
     }
 }
 
-/// What came of a cell.
+/// The result of converting a CSV cell to JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     Written,
@@ -88,7 +89,8 @@ pub(super) fn boolean(text: &str, is_declared: bool) -> Option<bool> {
     words.iter().find(|(word, _)| text.eq_ignore_ascii_case(word)).map(|(_, value)| *value)
 }
 
-/// Returns milliseconds since 1970. Numbers of other lengths may be dates, or the days that a spreadsheet counts.
+/// Parses a cell as an ISO date or as an epoch time of 10 or 13 digits, and returns milliseconds since 1970. Numbers of
+/// other lengths are rejected, because they may be dates or a spreadsheet's day counts.
 pub(super) fn timestamp(cell: &str) -> Option<i64> {
     let text = cell.trim();
     let is_epoch = matches!(text.len(), 10 | 13) && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -14,14 +14,14 @@ use super::schema::{IfMissing, SchemaTypes};
 pub(super) struct Columns {
     pub all: Vec<Column>,
     pub key: Option<Key>,
-    /// The index of its column.
+    /// The index of the column that provides the record's timestamp, if any.
     pub timestamp: Option<usize>,
 }
 
 #[derive(Clone)]
 pub(super) struct Column {
     pub name: String,
-    /// The name as JSON, with its colon.
+    /// The column's name as a JSON string, followed by a colon.
     pub label: Vec<u8>,
     pub format: CellFormat,
     if_missing: IfMissing,
@@ -38,13 +38,14 @@ pub(super) struct Key {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum KeyForm {
     Text,
-    /// JSON for a schema without fields.
+    /// The key is a single JSON value, for a key schema without fields.
     Value,
-    /// JSON for a schema with a field of the column's name.
+    /// The key is a JSON object, for a key schema with a field named like the column.
     Object,
 }
 
-/// Returns the name of each column. With `numbers_repeats`, a name that is taken gets the index of its column.
+/// Returns the name of each column. With `numbers_repeats`, a duplicate name is made unique with the index of its
+/// column.
 pub(super) fn names(header: &StringRecord, numbers_repeats: bool) -> Result<Vec<String>> {
     let mut taken = HashSet::new();
     let mut names = Vec::new();
@@ -66,9 +67,9 @@ pub(super) fn names(header: &StringRecord, numbers_repeats: bool) -> Result<Vec<
 }
 
 impl Columns {
-    /// `number` is that of the row.
+    /// Converts a CSV row to a record whose value is a JSON object. `number` is the row number, for error messages.
     pub(super) fn record(&mut self, row: &StringRecord, number: u64) -> Result<CliRecord> {
-        /// For quotes and a comma, or for null.
+        /// The extra bytes to reserve per cell: for quotes and a comma, or for `null`.
         const CELL_BYTES: usize = 5;
         let label_bytes: usize = self.all.iter().map(|column| column.label.len() + CELL_BYTES).sum();
         let mut json = Vec::with_capacity(row.as_slice().len() + label_bytes + 1);
@@ -113,7 +114,7 @@ impl Column {
         Ok(())
     }
 
-    /// Returns whether the cell has a value.
+    /// Appends a cell's value to `json`. Returns false if the cell has no value.
     fn write_value(&mut self, cell: &str, row: u64, json: &mut Vec<u8>) -> Result<bool> {
         let outcome = self.format.write(cell, json);
         if outcome != Outcome::OtherType {

@@ -11,19 +11,20 @@ use super::rows::{self, Dialect};
 use crate::input::text::is_line_end;
 
 pub(in crate::input) const SEPARATORS: [u8; 4] = *b",;\t|";
-/// The rows that are looked at, and those among them that may stand above a header.
+/// The number of rows that are sampled to detect the CSV dialect. The first `TITLE_ROWS` of them may be titles above
+/// the header.
 const SAMPLE_ROWS: usize = 1_000;
 const TITLE_ROWS: usize = 100;
 
-/// What counts of a row that is not empty.
+/// The features of a non-empty row that are used to detect the separator and the header.
 struct Shape {
     number: u64,
     cells: usize,
-    /// The cells that are not empty, and the index of the first.
+    /// The number of cells that are not empty. `first_filled` is the index of the first such cell.
     filled: usize,
     first_filled: usize,
     is_last_filled: bool,
-    /// Apart from years beside a name, which also head columns.
+    /// Whether the row contains numbers. Years next to a name do not count, because they can also be column headings.
     has_numbers: bool,
     has_repeats: bool,
     is_comment: bool,
@@ -42,7 +43,8 @@ pub(super) fn separator_line(head: &[u8]) -> Option<(u8, usize)> {
     is_for_excel.then_some((*separator, end + line_end))
 }
 
-/// Chooses the separator that divides the header, and most rows as it does the header. `named` is that of a flag or of the file.
+/// Detects the CSV dialect from the start of a file. It picks the separator that splits the header, and splits the most
+/// rows into as many cells. `named` is the separator that a flag or the file itself specifies.
 pub(super) fn detect(head: &[u8], named: Option<u8>, flags: &CsvFlags) -> Result<Dialect> {
     let mut candidates = Vec::new();
     let mut undivided = None;
@@ -92,7 +94,8 @@ fn shapes(head: &[u8], separator: u8, first_row: u64) -> Vec<Shape> {
     numbered.filter_map(|(number, row)| Shape::of(number, &row)).take(SAMPLE_ROWS).collect()
 }
 
-/// Leaves out single cells at the end that an empty row sets apart. They may be more than the rows of a short table.
+/// Removes trailing rows with a single cell if an empty row separates them from the table. Such footnotes can outnumber
+/// the rows of a short table.
 fn without_notes(shapes: &[Shape]) -> &[Shape] {
     match shapes.iter().rposition(|row| row.filled > 1) {
         Some(last) if shapes.get(last + 1).is_some_and(|next| next.number > shapes[last].number + 1) => {
@@ -102,7 +105,8 @@ fn without_notes(shapes: &[Shape]) -> &[Shape] {
     }
 }
 
-/// Counts the rows above the header. Fails if the last of them may be the header itself. In any other doubt there are none.
+/// Counts the title rows above the header. Fails if the last of them might be the header itself, and returns 0 in any
+/// other ambiguous case.
 fn title_rows(shapes: &[Shape]) -> Result<usize> {
     // A title may be longer than a short table, so the later rows decide what is usual.
     let later = &shapes[shapes.len() / 2..];

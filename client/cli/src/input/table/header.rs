@@ -4,7 +4,7 @@ use csv::StringRecord;
 
 use super::number::is_number;
 
-/// A form that values have, and that the name of their column hardly has too.
+/// A pattern that data values often match but column names rarely do, used to detect a missing header row.
 #[derive(PartialEq, Eq)]
 enum Form {
     Boolean,
@@ -14,9 +14,9 @@ enum Form {
     WithDigits(String),
 }
 
-/// The cells of a header that have the form of values.
+/// Detects a header row that is really data, by comparing its cells that look like values with later rows.
 pub(super) struct HeaderCheck {
-    /// By the index of the column.
+    /// The header cells that look like values: each column's index, with the pattern of its cell.
     forms: Vec<(usize, Form)>,
     /// The index of a column in which the header and a later row have the same form.
     pub(super) column_of_data: Option<usize>,
@@ -28,7 +28,7 @@ impl HeaderCheck {
         Self { forms: forms.collect(), column_of_data: None }
     }
 
-    /// Compares a row below the header with it.
+    /// Compares a data row with the header, and records a column in which both match the same pattern.
     pub(super) fn add(&mut self, row: &StringRecord) {
         for (index, form) in &self.forms {
             if self.column_of_data.is_none() && row.get(*index).and_then(Form::of).as_ref() == Some(form) {
@@ -39,7 +39,8 @@ impl HeaderCheck {
 }
 
 impl Form {
-    /// Returns `None` for plain text, and for numbers: a year may head a column of numbers.
+    /// Classifies a cell. Returns `None` for plain text, and for numbers, because a year may be the heading of a
+    /// numeric column.
     fn of(cell: &str) -> Option<Self> {
         let cell = cell.trim();
         if cell.eq_ignore_ascii_case("true") || cell.eq_ignore_ascii_case("false") {

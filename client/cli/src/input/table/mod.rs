@@ -37,13 +37,14 @@ use self::survey::{Findings, Survey};
 use self::totals::Totals;
 use super::text::{self, is_line_end};
 
-/// The start of a file that chooses its dialect, and that of a pipe that chooses everything.
+/// The number of bytes at the start of the input from which the CSV dialect is detected. For a pipe, everything else is
+/// detected from them too.
 const HEAD_BYTES: u64 = 1 << 20;
 
-/// Opens the same text each time.
+/// A function that opens the input from its start, and yields the same text on each call.
 type Opener<'a> = dyn Fn() -> Result<Box<dyn BufRead + 'a>> + 'a;
 
-/// What the user has said about the files.
+/// The user's options for reading CSV files: the flags, and the types from the key and value schemas.
 #[derive(Clone, Debug)]
 pub(crate) struct CsvOptions {
     pub flags: CsvFlags,
@@ -53,13 +54,13 @@ pub(crate) struct CsvOptions {
 
 pub(crate) struct Plan {
     encoding: &'static Encoding,
-    /// Of the line that names the separator for Excel.
+    /// The length of the leading `sep=` line for Excel, which is skipped.
     skipped_bytes: usize,
     dialect: Dialect,
     columns: Columns,
     longest_row_bytes: usize,
     findings: Findings,
-    /// Whether it comes from all rows.
+    /// Whether the plan is based on all rows, rather than only on the start of a pipe.
     is_whole: bool,
 }
 
@@ -146,9 +147,10 @@ impl Plan {
         self.columns.all.iter().map(|column| (column.name.as_str(), column.format.kind.name()))
     }
 
-    /// Whether the survey has shown that each row becomes a record with at most so many bytes.
+    /// Whether the scan of the file has already proved that every row converts to a record of at most `max_bytes`.
     pub(crate) fn proves_records(&self, max_bytes: usize) -> bool {
-        /// JSON takes six bytes for a control character, and the key may have it once more.
+        /// The worst-case growth of a byte of a row: JSON escapes a control character as six bytes, and the key may
+        /// contain it once more.
         const GROWTH: usize = 7;
         let Columns { all, timestamp, .. } = &self.columns;
         let may_fail = all.iter().any(|column| column.format.is_declared && column.format.kind != CellType::String);
@@ -174,7 +176,8 @@ impl Table {
         self.columns.record(&self.rows.row, self.rows.number()).map(Some)
     }
 
-    /// After the last row of a long pipe, returns what its plan could not say.
+    /// Returns the remarks about skipped or suspicious rows. Call it after the last row of a long pipe, whose plan
+    /// could not include them because it saw only the start.
     pub(super) fn remarks(&self) -> Vec<String> {
         self.rows.remarks()
     }

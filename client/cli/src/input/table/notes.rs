@@ -4,10 +4,10 @@ use csv::StringRecord;
 
 use super::number::is_number;
 
-/// The most rows of notes, and the bytes of each.
+/// The maximum number of footnote rows below a table. `MAX_NOTE_BYTES` limits the size of each.
 pub(super) const MAX_NOTES: usize = 255;
 const MAX_NOTE_BYTES: usize = 16 << 10;
-/// How notes begin, in lower case.
+/// The prefixes that mark a row as a footnote, in lower case.
 const MARKS: [&str; 13] = ["*", "# ", "©", "(c) ", "†", "¹", "__", "--", "1)", "(1)", "[1]", "a) ", "(a) "];
 const LABELS: [&str; 16] = [
     "source",
@@ -28,11 +28,11 @@ const LABELS: [&str; 16] = [
     "źródło",
 ];
 
-/// What the rows of a table have looked like so far.
+/// Statistics about the rows read so far, used to distinguish footnotes from data.
 #[derive(Default)]
 pub(super) struct Habits {
     rows: u64,
-    /// Of the last row.
+    /// The row number of the last row.
     number: u64,
     /// The rows that have followed an empty one.
     spaced_rows: u64,
@@ -65,7 +65,7 @@ impl Habits {
         self.is_set_apart(number) && 2 * self.spaced_rows < self.rows
     }
 
-    /// Warns if the last row is sent although it is the only one that looks like a note.
+    /// Returns a warning if the last row is sent as a record although it is the only row that looks like a footnote.
     pub(super) fn warning(&self) -> Option<String> {
         const USUAL_ROWS: u64 = 5;
         let is_odd = self.is_last_text && self.texts == 1 && self.rows > USUAL_ROWS;

@@ -1,11 +1,11 @@
 //! Numbers as spreadsheets write them.
 
-/// What programs and people write for a number that is missing, in any case.
+/// Placeholders that programs and people write for a missing number, in any letter case.
 const MISSING: [&str; 23] = [
     "", "NA", "N/A", "n.a.", "k.A.", "<NA>", "NULL", "None", "nil", "\\N", "-", "--", "–", "—", ".", "..", "...", "?",
     "#N/A", "#NV", "#DIV/0!", "#VALUE!", "#NUM!",
 ];
-/// What may stand between thousands, beside the point or comma.
+/// The thousands separators other than the point and the comma.
 const GROUP_MARKS: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 
 #[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,10 +22,10 @@ pub(super) enum DecimalMark {
 pub(super) struct Number<'a> {
     sign: Option<char>,
     whole: &'a str,
-    /// What stands between the thousands.
+    /// The thousands separator, if the number has one.
     pub group_mark: Option<char>,
     pub fraction: &'a str,
-    /// With its letter.
+    /// The exponent including its `e` or `E`, or empty if there is none.
     exponent: &'a str,
 }
 
@@ -57,7 +57,8 @@ impl<'a> Number<'a> {
         (exponent.is_empty() || is_exponent(exponent)).then_some(Self { sign, whole, group_mark, fraction, exponent })
     }
 
-    /// Whether it is such as `007` or `12E3`, which are numbers only if the user says so.
+    /// Whether the number looks like a code, such as `007` or `12E3`. Such cells are read as numbers only if the user
+    /// declares that type.
     pub(super) fn is_code(&self) -> bool {
         let has_leading_zero = matches!(self.whole.as_bytes(), [b'0', _, ..]);
         let has_bare_exponent = self.fraction.is_empty() && matches!(self.exponent.as_bytes(), [_, b'0'..=b'9', ..]);
@@ -65,30 +66,32 @@ impl<'a> Number<'a> {
         has_leading_zero || has_bare_exponent || is_too_large
     }
 
-    /// Whether it is such as `+49`, which may be a telephone number.
+    /// Whether the number could be a telephone number with a leading plus, such as `+49`.
     pub(super) fn may_be_dialled(&self) -> bool {
         self.sign == Some('+') && !self.is_quantity()
     }
 
-    /// Whether it is written as no telephone number is.
+    /// Whether the number cannot be a telephone number, because it is negative, has a fraction or has commas as
+    /// thousands separators.
     pub(super) fn is_quantity(&self) -> bool {
         matches!(self.sign, Some('-' | '−')) || !self.fraction.is_empty() || self.group_mark == Some(',')
     }
 
-    /// Whether its fraction is no part of a list, as that of `1,2` may be.
+    /// Whether the number clearly has a fraction, and is not a list such as `1,2`: the fraction begins or ends with 0,
+    /// or there is a thousands separator.
     pub(super) fn has_clear_fraction(&self) -> bool {
         let has_zero = self.fraction.starts_with('0') || self.fraction.ends_with('0');
         !self.fraction.is_empty() && (has_zero || self.group_mark.is_some())
     }
 
-    /// Returns it as nearly as a float can.
+    /// Returns the nearest `f64`.
     pub(super) fn value(&self) -> f64 {
         let mut json = Vec::new();
         self.write(&mut json);
         String::from_utf8_lossy(&json).parse().expect("each number of JSON is a float")
     }
 
-    /// Whether it may as well be a telephone number or an IP address.
+    /// Whether the digit groups could also be a telephone number or an IP address.
     pub(super) fn may_be_address(&self) -> bool {
         match self.group_mark {
             Some(' ') => self.fraction.is_empty() && self.whole.len() > "123 456".len(),
@@ -97,7 +100,7 @@ impl<'a> Number<'a> {
         }
     }
 
-    /// Writes it as JSON, with all its digits.
+    /// Appends the number as JSON, keeping all its digits.
     pub(super) fn write(&self, json: &mut Vec<u8>) {
         if matches!(self.sign, Some('-' | '−')) {
             json.push(b'-');
@@ -129,7 +132,8 @@ pub(super) fn is_missing(text: &str) -> bool {
     MISSING.iter().any(|mark| text.eq_ignore_ascii_case(mark))
 }
 
-/// Returns the string for a number that JSON lacks.
+/// Returns the canonical string for NaN or an infinity, which JSON cannot represent as numbers, or `None` for any other
+/// text.
 pub(super) fn special(text: &str) -> Option<&'static str> {
     match text {
         "NaN" | "nan" | "-NaN" | "-nan" => Some("NaN"),
@@ -144,7 +148,8 @@ fn split_digits(text: &str) -> (&str, &str) {
     text.split_at(digits.unwrap_or(text.len()))
 }
 
-/// Returns what follows the groups, if each has three digits.
+/// Skips the thousands groups at the start of `text`, and returns the rest. Returns `None` if a group does not have
+/// three digits.
 fn skip_groups(mut text: &str, mark: char) -> Option<&str> {
     while let Some((group, rest)) = text.strip_prefix(mark).map(split_digits) {
         if group.len() != 3 {

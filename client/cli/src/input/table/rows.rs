@@ -14,15 +14,15 @@ use super::totals::Totals;
 /// Ctrl-Z, with which old programs end a file.
 const END_OF_FILE: &str = "\u{1a}";
 
-/// Where the cells of a file are.
+/// The layout of a CSV file: its separator, its header row and its footer.
 #[derive(Clone, Copy)]
 pub(super) struct Dialect {
     pub separator: u8,
     /// Whether the separator includes the spaces after it.
     pub is_spaced: bool,
-    /// Counted from 1, or 0 for a file without a header.
+    /// The number of the header row, counted from 1, or 0 for a file without a header.
     pub header_row: u64,
-    /// `None` skips the rows that are notes.
+    /// The number of rows to skip at the end. With `None`, footnote rows are detected and skipped.
     pub footer_rows: Option<u8>,
     pub pads_rows: bool,
 }
@@ -30,17 +30,17 @@ pub(super) struct Dialect {
 pub(super) struct Rows<'a> {
     reader: csv::Reader<StrictQuotes<'a>>,
     dialect: Dialect,
-    /// Without a header, it has an empty name for each cell of the first row.
+    /// The header row. For a file without a header, it has an empty name for each cell of the first row.
     pub header: StringRecord,
     /// The row that [`Rows::advance`] has read.
     pub row: StringRecord,
     number: u64,
     /// The rows that were read ahead, with their numbers. At the end, these are the skipped ones.
     ahead: VecDeque<(u64, StringRecord)>,
-    /// The memory for the next of them.
+    /// A reusable buffer for the next row that is read ahead.
     spare: StringRecord,
     habits: Habits,
-    /// Only for a reading whose remarks are shown.
+    /// The detector for rows of totals. It is set only for a pass whose remarks are shown.
     pub totals: Option<Totals>,
     /// The skipped rows that had only separators.
     pub empty_rows: u64,
@@ -120,7 +120,8 @@ impl<'a> Rows<'a> {
         Ok(true)
     }
 
-    /// After the last row, says which were skipped as notes, and which may be no data.
+    /// Returns remarks on the rows that were skipped as footnotes, and on rows that may not be data. Call it after the
+    /// last row.
     pub(super) fn remarks(&self) -> Vec<String> {
         let Some(totals) = &self.totals else { return Vec::new() };
         let mut remarks = Vec::new();
@@ -180,7 +181,8 @@ impl<'a> Rows<'a> {
         )))
     }
 
-    /// Each of several joined files may have a byte-order mark.
+    /// Whether the current row repeats the header, as in concatenated files. Byte-order marks are ignored, because each
+    /// of those files may begin with one.
     fn repeats_header(&self) -> bool {
         let cells = self.row.iter().map(|cell| cell.trim_start_matches('\u{feff}'));
         self.header.len() > 1 && cells.eq(&self.header)
@@ -209,7 +211,7 @@ impl<'a> Rows<'a> {
         )))
     }
 
-    /// Returns a row that is not empty, after so many others.
+    /// Returns an upcoming non-empty row without consuming it. A `distance` of 0 is the next one.
     fn peek(&mut self, distance: usize) -> Result<Option<&StringRecord>> {
         while self.ahead.len() <= distance && self.read()? {
             if matches!(self.spare.as_slice().trim_start(), "" | END_OF_FILE) {

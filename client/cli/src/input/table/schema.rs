@@ -7,33 +7,34 @@ use serde_json::Value;
 
 use super::cell::CellType;
 
-/// The types of a key or a value.
+/// The cell types that the schema of a key or a value requires.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SchemaTypes {
     pub(super) fields: HashMap<String, SchemaField>,
-    /// Of a schema without fields.
+    /// The type of the whole key or value, if the schema has no fields.
     pub(super) whole: Option<CellType>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct SchemaField {
-    /// `None` if it takes several, as a union or a date does.
+    /// The field's cell type, or `None` if it accepts several, as a union or a date does.
     pub kind: Option<CellType>,
     pub if_missing: IfMissing,
 }
 
-/// What stands for an empty cell.
+/// How an empty cell is written in the JSON object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum IfMissing {
     #[default]
     Null,
     EmptyString,
-    /// The object lacks the field, which then has its default.
+    /// The field is omitted, so that it gets its default from the schema.
     Nothing,
 }
 
 impl SchemaTypes {
-    /// `message` is for Protobuf. A schema that is too large for an outline gives no types.
+    /// Derives the cell types from a schema. `message` selects the message of a Protobuf schema. A schema that is too
+    /// large for an outline yields no types.
     pub(crate) fn of(schema: &Schema, message: Option<&str>) -> Self {
         let mut position = Vec::new();
         if schema.format() == Format::Protobuf && schema.write_position(message, &mut position).is_err() {

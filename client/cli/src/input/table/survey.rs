@@ -14,13 +14,13 @@ use super::schema::IfMissing;
 use super::tally::{Tally, proven_mark};
 use super::totals::Totals;
 
-/// The columns that a message names.
+/// The maximum number of columns that a message lists.
 const SHOWN_COLUMNS: usize = 10;
 
-/// What a person should know about how a file is read.
+/// What was detected about a CSV file, and the warnings, to show to the user.
 #[derive(Default)]
 pub(super) struct Findings {
-    /// The parts of one line.
+    /// The detected properties of the file, which are printed together on one line.
     pub detected: Vec<String>,
     pub warnings: Vec<String>,
 }
@@ -152,7 +152,8 @@ impl<'a> Survey<'a> {
         Some(format!("{}, which looks like the cells below it", shown(cell)))
     }
 
-    /// Returns what only the user can decide: a wrong guess would lose a row, count one twice or change a number.
+    /// Returns a message about an ambiguity that only the user can resolve, because a wrong guess would lose a row,
+    /// count one twice or change a number.
     fn question(&self, mark: Option<DecimalMark>, separator: u8) -> Option<String> {
         let flags = &self.options.flags;
         if let Some(value) = self.value_in_header().filter(|_| flags.header_row.is_none()) {

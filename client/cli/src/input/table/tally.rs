@@ -4,7 +4,8 @@ use super::amount::Amount;
 use super::cell::{self, CellFormat, CellType, shown};
 use super::number::{self, DecimalMark, Number};
 
-/// After so many different texts in the majority, a column is text beyond doubt.
+/// Once a column's non-numeric cells vary and outnumber its numbers by more than this, it is certainly text, and
+/// further cells are not analyzed.
 const ENOUGH_TEXTS: u64 = 100;
 
 #[derive(Default)]
@@ -12,45 +13,48 @@ pub(super) struct Tally {
     pub declared: Option<CellType>,
     pub has_cells: bool,
     booleans: Cells,
-    /// With either decimal mark.
+    /// The number of cells that parse as a number, with either decimal mark.
     numbers: u64,
     /// The numbers that may as well be telephone numbers or IP addresses.
     addresses: Cells,
     codes: Cells,
-    /// Such as `+49`. They are numbers beside one that can only be a quantity.
+    /// The cells that could be telephone numbers, such as `+49`. They count as numbers if the column also has a number
+    /// that can only be a quantity.
     dialled: Cells,
     has_quantities: bool,
     texts: Cells,
-    /// One text that is repeated may stand for a missing number.
+    /// The first non-numeric cell. If all such cells are equal, the text may be a placeholder for a missing number.
     first_text: Option<String>,
     has_different_texts: bool,
     /// The texts that are a number with a unit.
     amounts: Cells,
-    /// Whether any of them has a decimal comma, and which marks those with a known unit have.
+    /// Whether any number with a unit has a decimal comma. The `*_beside_unit` fields record which decimal marks occur
+    /// with a known unit.
     has_comma_in_amount: bool,
     has_comma_beside_unit: bool,
     has_point_beside_unit: bool,
     pub missing: Cells,
-    /// Numbers with only this decimal mark.
+    /// The numbers that parse only with a decimal point.
     with_point: Cells,
     with_comma: Cells,
-    /// Such as `1.200` and `1,200`.
+    /// The numbers such as `1.200`, whose point may be a decimal mark or a thousands separator.
     unclear_points: Cells,
     unclear_commas: Cells,
-    /// A program that writes `950` does not write the fraction `1.200`.
+    /// Whether the column has integers other than 0. A program that writes `950` would not write a fraction as `1.200`,
+    /// so that point is probably a thousands separator.
     has_whole_numbers: bool,
     has_unclear_zero: bool,
     has_decimal_comma: bool,
-    /// Whether such a number is no list, as `1,2` may be.
+    /// Whether any number with a decimal comma is clearly a fraction, and not a list such as `1,2`.
     has_clear_decimal_comma: bool,
     pub has_thousands: bool,
 }
 
-/// Some cells of a column.
+/// A count of one kind of cell in a column, with the first as an example.
 #[derive(Default)]
 pub(super) struct Cells {
     pub count: u64,
-    /// Quotes the first, with its row.
+    /// The first such cell, quoted with its row number for messages.
     pub first: Option<String>,
 }
 
@@ -99,7 +103,7 @@ impl Tally {
         self.has_point_beside_unit |= has_known_unit && mark == Some(DecimalMark::Point);
     }
 
-    /// Returns whether the cell is a number.
+    /// Counts a cell if it parses as a number, and returns whether it does.
     fn add_number(&mut self, cell: &str, row: u64) -> bool {
         let number = match Number::parse(cell, DecimalMark::Point) {
             Some(number) => {
@@ -138,7 +142,8 @@ impl Tally {
         true
     }
 
-    /// `mark` is that of the file.
+    /// Chooses the type and the decimal mark with which the column's cells are read. `mark` is the decimal mark of the
+    /// file.
     pub(super) fn format(&self, mark: Option<DecimalMark>) -> CellFormat {
         let mark = self.own_mark(mark);
         let has_only_booleans = self.booleans.count > 0 && self.numbers + self.missing.count + self.texts.count == 0;
@@ -151,7 +156,8 @@ impl Tally {
         CellFormat { kind, is_declared: self.declared.is_some(), mark }
     }
 
-    /// Completes "the column …" if its cells may be misread. With `suspects_commas`, `1.200` may be 1200.
+    /// Returns a warning if the column is read as text although it may be meant as numbers. The warning completes the
+    /// sentence "the column …".
     pub(super) fn warning(&self, mark: Option<DecimalMark>) -> Option<String> {
         let mark = self.own_mark(mark);
         if !self.is_numeric() {
@@ -164,7 +170,8 @@ impl Tally {
         ))
     }
 
-    /// Asks for a decision about a number such as `1.200`, if no other one shows what its point means.
+    /// Returns a message that asks the user to choose the decimal mark, if the column has a number such as `1.200` and
+    /// no other number shows what its point means.
     pub(super) fn question(&self, mark: Option<DecimalMark>) -> Option<String> {
         let unclear = self.unclear_points.first.as_ref()?;
         let is_open = self.is_numeric() && self.misfit(self.own_mark(mark)).is_none() && self.with_point.count == 0;
@@ -210,7 +217,8 @@ impl Tally {
         self.unclear_commas.count > 0
     }
 
-    /// If the columns of a file contradict each other, those with points keep them.
+    /// Returns the decimal mark for this column: that of the file, if it has one. Otherwise, as when the columns
+    /// contradict each other, a column with decimal points uses the point.
     fn own_mark(&self, of_file: Option<DecimalMark>) -> Option<DecimalMark> {
         of_file.or((self.with_point.count > 0).then_some(DecimalMark::Point))
     }
@@ -249,7 +257,8 @@ pub(super) fn proven_mark(tallies: &[Tally], separator: u8) -> Option<DecimalMar
     }
 }
 
-/// A column of prices or percentages proves the mark where no column of numbers does.
+/// Infers the decimal mark from columns of prices or percentages, if they agree. It is the fallback when no column of
+/// plain numbers determines the mark.
 fn mark_of_amounts(tallies: &[Tally]) -> Option<DecimalMark> {
     let of_amounts = || tallies.iter().filter(|tally| 2 * tally.amounts.count > tally.texts.count);
     let has_points = of_amounts().any(|tally| tally.has_point_beside_unit);

@@ -7,7 +7,7 @@ use super::notes::filled;
 use super::number::{DecimalMark, Number};
 use super::tally::Cells;
 
-/// In any case of ASCII letters.
+/// The labels that mark a row of totals. ASCII letters match in any case.
 const LABELS: [&str; 22] = [
     "total",
     "totals",
@@ -32,9 +32,10 @@ const LABELS: [&str; 22] = [
     "合計",
     "合计",
 ];
-/// Longer tables are not added up, which would slow them down.
+/// The maximum number of rows that are summed to detect a row of totals. Summing longer tables would slow down reading.
 const SUMMED_ROWS: u64 = 10_000;
-/// Fewer numbers add up to the next one by chance.
+/// The minimum number of non-zero values in a sum that indicates a row of totals. Fewer values could add up to the next
+/// one by chance.
 const LEAST_ADDENDS: u64 = 3;
 const MARKS: [DecimalMark; 2] = [DecimalMark::Point, DecimalMark::Comma];
 
@@ -42,7 +43,7 @@ const MARKS: [DecimalMark; 2] = [DecimalMark::Point, DecimalMark::Comma];
 pub(super) struct Totals {
     labelled: Cells,
     rows: u64,
-    /// For each column and decimal mark.
+    /// The running sum of each column, once for each decimal mark.
     sums: Vec<[Sum; 2]>,
     /// The number of the last row, if it has the sum of a column.
     summing_row: Option<u64>,
@@ -81,8 +82,9 @@ impl Totals {
         }
     }
 
-    /// Asks for a decision about rows with a label, and about a last row with a sum and an empty first cell. A sum in a
-    /// complete row may be chance.
+    /// Returns a message that asks the user whether to skip an apparent row of totals: one with a label such as
+    /// "total", or a last row with a column's sum and an empty first cell. A sum in a complete row may be a
+    /// coincidence.
     pub(super) fn question(&self) -> Option<String> {
         let sign = match &self.labelled.first {
             Some(label) => label.to_string(),

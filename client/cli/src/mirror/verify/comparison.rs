@@ -17,7 +17,7 @@ pub(super) enum Side {
     Here,
 }
 
-/// What is known of a partition so far.
+/// The running result of comparing one partition between the source and this cluster.
 #[derive(Default)]
 pub(super) struct Comparison {
     /// The records that are equal on both sides.
@@ -77,7 +77,8 @@ impl Comparison {
         self.last_values.remove(&self.hasher.hash_one(&record.key));
     }
 
-    /// Counts the keys that are still open as differences.
+    /// Ends the comparison of a compacted partition, counting each key whose last values still disagree as a
+    /// difference.
     pub(super) fn finish(&mut self) {
         for [source, here] in std::mem::take(&mut self.last_values).into_values() {
             let side = if source > here { Side::Source } else { Side::Here };

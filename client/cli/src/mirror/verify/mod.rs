@@ -134,7 +134,8 @@ async fn compacted(clients: &[&Client], topics: &[MirroredTopic]) -> BTreeSet<St
 }
 
 impl Verifier {
-    /// Deals out the partitions that either side has. Those of a topic go to different jobs, since one topic may have most records.
+    /// Distributes the partitions of either cluster round-robin over jobs. The partitions of a topic go to different
+    /// jobs, because one topic may have most of the records.
     fn jobs<'a>(&self, topics: &'a [MirroredTopic], parallel: usize) -> Vec<Job<'a>> {
         let mut partitions = Vec::new();
         for topic in topics {

@@ -14,7 +14,7 @@ pub(super) struct Expectation<'a> {
     pub(super) promoted_at: Option<i64>,
     /// Whether the mirror begins at a time, or local retention runs.
     pub(super) may_start_later: bool,
-    /// These were listed first, so they cannot be ahead of the source's.
+    /// The partition's offsets in this cluster. They were fetched before the source's, so they cannot be ahead of them.
     pub(super) here: Log,
     pub(super) source: Log,
 }
@@ -25,7 +25,7 @@ pub(super) struct Verdict {
     pub(super) comparison: Comparison,
     /// The offsets that were compared.
     pub(super) offsets: Range<i64>,
-    /// The offsets at the source after those.
+    /// The number of offsets at the source after the compared range.
     pub(super) later: i64,
 }
 
@@ -88,7 +88,8 @@ async fn compare(
     }
 }
 
-/// Reads up to the present end: a record that came during the comparison may have been compacted with the others.
+/// Adds the records from offset `from` up to the partition's current end to the comparison. A record that arrived
+/// during the comparison may have caused compaction to remove an earlier one.
 async fn add_later_records<'a>(
     comparison: &mut Comparison,
     reader: &mut RangeReader<'a>,

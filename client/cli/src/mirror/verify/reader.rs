@@ -17,7 +17,7 @@ const POLL_RECORDS: usize = 1000;
 const BUFFER_BYTES: usize = 4 << 20;
 /// How often to check whether a range has ended without a record.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// How long a partition may give nothing.
+/// How long reading a partition may make no progress before it fails.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A topic and the number of a partition.
@@ -36,10 +36,11 @@ pub(super) struct RangeReader<'a> {
     side: Side,
     /// The partitions that exist on this side, with their offsets when the reader was created.
     logs: BTreeMap<PartitionName<'a>, Result<Log, String>>,
-    /// One for all partitions, so that they share its connections. Only the current one is not paused.
+    /// A single consumer for all partitions, so that they share its connections. All partitions but the current one are
+    /// paused.
     consumer: Option<Consumer>,
     current: Option<PartitionName<'a>>,
-    /// What is not fetched yet.
+    /// The offsets of the current range that are not fetched yet.
     left: Range<i64>,
     fetched: VecDeque<ConsumerRecord>,
     /// Where the reader continued after retention had overtaken it, or 0.
@@ -68,7 +69,7 @@ impl<'a> RangeReader<'a> {
         self.logs.get(&place).cloned().unwrap_or(Ok(Log::default()))
     }
 
-    /// Returns the offsets that it has now.
+    /// Fetches the current offsets of a partition.
     pub(super) async fn present_log(&self, place: PartitionName<'a>) -> Result<Log, String> {
         if !self.logs.contains_key(&place) {
             return Ok(Log::default());
@@ -102,7 +103,7 @@ impl<'a> RangeReader<'a> {
         Ok(listed.into_iter().map(|result| result.map(|listed| listed.offset)).collect())
     }
 
-    /// Continues with a range of a partition.
+    /// Starts reading an offset range of a partition.
     pub(super) async fn open(&mut self, place: PartitionName<'a>, range: Range<i64>) -> Result<(), String> {
         self.seek(place, range).await.map_err(|error| self.explain(&error))
     }
@@ -128,7 +129,8 @@ impl<'a> RangeReader<'a> {
         Ok(())
     }
 
-    /// Leaves a partition that has failed. Its consumer may have ended, or hold more errors that the next one would get.
+    /// Stops reading a partition that has failed, and drops the consumer, which may have ended or may hold further
+    /// errors that would hit the next partition.
     pub(super) fn abandon(&mut self, place: PartitionName<'a>) {
         self.logs.remove(&place);
         self.consumer = None;

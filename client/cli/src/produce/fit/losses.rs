@@ -9,14 +9,15 @@ use highwater_common::{units, wording};
 use super::rules::TopicRules;
 use crate::produce::check::size;
 
-/// The keys of a topic that are remembered. Repeats of later ones are not counted.
+/// The maximum number of keys that are tracked per topic to count duplicates. Duplicates of further keys are not
+/// counted.
 const MAX_KEYS: usize = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct Losses {
     records: u64,
     pub expired: u64,
-    /// By the partition that the records name.
+    /// The size of the records by the partition that they name, with `None` for records that name none.
     bytes: BTreeMap<Option<i32>, usize>,
     key_hashes: HashSet<u64>,
     repeated_keys: u64,
@@ -64,7 +65,8 @@ impl Losses {
         warnings
     }
 
-    /// Records that name no partition count as evenly spread.
+    /// Estimates the bytes that the fullest partition receives. Records that name no partition are assumed to be spread
+    /// evenly.
     fn largest_partition(&self, rules: &TopicRules) -> usize {
         let spread = self.bytes.get(&None).map_or(0, |bytes| bytes / rules.partitions.max(1));
         let named = self.bytes.range(Some(0)..).map(|(_, bytes)| *bytes).max();

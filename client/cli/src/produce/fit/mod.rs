@@ -25,7 +25,7 @@ pub(super) struct TopicChecks<'a> {
     arguments: &'a ProduceArguments,
     client: &'a Client,
     compression: Compression,
-    /// `None` if the settings are unknown.
+    /// The rules and expected losses of each topic, or `None` for a topic whose settings could not be read.
     topics: BTreeMap<Arc<str>, Option<Target>>,
     schemas: SchemaChecks<'a>,
 }
@@ -49,7 +49,8 @@ impl<'a> TopicChecks<'a> {
         })
     }
 
-    /// Returns up to which size any key and value can be added to a record without a check.
+    /// Returns the size up to which the topic accepts the record `empty` with any key and value, so that it needs no
+    /// check.
     pub(super) async fn unchecked_bytes(&mut self, empty: &CliRecord) -> Result<usize, Failure> {
         if empty.topic.is_empty() {
             return Ok(0);
@@ -86,9 +87,8 @@ impl<'a> TopicChecks<'a> {
         warnings
     }
 
-    /// Warns at the first record that is too old when it is sent, unless the check has. A pipe had none.
-    ///
-    /// With the warning, it returns the topic's `retention.ms`.
+    /// Warns about the first record being sent that retention would delete at once, unless the check of the files has
+    /// already warned; a pipe gets no such check. Returns the topic's `retention.ms` if it warned.
     pub(super) async fn watch(&mut self, record: &CliRecord) -> Option<i64> {
         // The producer reports a missing topic.
         if record.timestamp.is_none() || self.look_up(&record.topic).await.is_err() {
@@ -104,7 +104,7 @@ impl<'a> TopicChecks<'a> {
         rules.cleanup.retention_ms
     }
 
-    /// Asks once for each topic.
+    /// Fetches a topic's settings and caches its rules, unless that was already tried for this topic.
     async fn look_up(&mut self, topic: &Arc<str>) -> Result<(), Failure> {
         if self.topics.contains_key(topic) {
             return Ok(());

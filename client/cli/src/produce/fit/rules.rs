@@ -14,7 +14,7 @@ use crate::output;
 use crate::produce::check::size;
 use crate::produce::delay;
 
-/// Times of delivery below this one, in 2001, are not meant as milliseconds.
+/// A delivery time below this value (in 2001) was probably given in seconds instead of milliseconds.
 const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
 
 pub(super) struct TopicRules {
@@ -25,7 +25,7 @@ pub(super) struct TopicRules {
     pub schemas: Vec<SchemaRule>,
     max_bytes: usize,
     max_decompressed_bytes: usize,
-    /// `None` keeps that of the producer.
+    /// The topic's compression codec, or `None` if it keeps the producer's.
     compression: Option<Compression>,
     has_append_time: bool,
     before_max_ms: i64,
@@ -34,7 +34,8 @@ pub(super) struct TopicRules {
 }
 
 impl TopicRules {
-    /// A setting that the broker lacks demands nothing.
+    /// Derives the rules from a topic's settings. Settings that the broker does not report impose no limit.
+    /// `partitions` is `None` for a topic that is yet to be created.
     pub(super) fn new(settings: &[ConfigEntry], partitions: Option<usize>) -> Self {
         let value = |name: &str| {
             let setting = settings.iter().find(|setting| setting.name == name);
@@ -55,13 +56,14 @@ impl TopicRules {
         }
     }
 
-    /// Returns 0 if more than the size of a record matters.
+    /// Returns the record size up to which no check is needed, or 0 if the topic's rules depend on more than a record's
+    /// size.
     pub(super) fn unchecked_bytes(&self, empty: &CliRecord) -> usize {
         let may_delete = self.cleanup.retention_bytes.is_some() || self.expires_soon(empty, 0);
         if may_delete || self.reads_records() || self.check_partition(empty).is_err() { 0 } else { self.safe_bytes() }
     }
 
-    /// The error says why the topic would reject the record.
+    /// Checks whether the topic would accept a record. The error says why it would not.
     pub(super) fn check(&self, record: &CliRecord, compression: Compression, now_ms: i64) -> Result<(), String> {
         if self.cleanup.compacts && record.key.is_none() {
             return Err(format!(
@@ -79,7 +81,8 @@ impl TopicRules {
         self.cleanup.retention_ms.is_some_and(|ms| self.timestamp(record, now_ms).saturating_add(ms) < now_ms + SOON_MS)
     }
 
-    /// Whether a record expires soon because of its age. A topic that keeps all records only for minutes takes a new one.
+    /// Whether retention would delete a record soon because of its old timestamp. A record with a current timestamp
+    /// passes even if the topic's retention is only minutes.
     pub(super) fn is_too_old(&self, record: &CliRecord, now_ms: i64) -> bool {
         let Some(retention_ms) = self.cleanup.retention_ms else { return false };
         self.timestamp(record, now_ms).saturating_add(retention_ms) < now_ms + SOON_MS.min(retention_ms / 2)
@@ -140,7 +143,8 @@ impl TopicRules {
         }
     }
 
-    /// The producer splits a batch that is too large, so each record has to fit only alone.
+    /// Checks a record against the topic's size limits. Each record only has to fit on its own, because the producer
+    /// splits a batch that is too large.
     fn check_size(&self, record: &CliRecord, compression: Compression) -> Result<(), String> {
         if size(record) <= self.safe_bytes() {
             return Ok(());

@@ -32,14 +32,14 @@ enum Strategy {
 pub(super) struct SchemaChecks<'a> {
     arguments: &'a ProduceArguments,
     client: &'a Client,
-    /// From the first record on that needs the registry.
+    /// The codecs of the topics, created when the first record needs the schema registry.
     codecs: Option<TopicCodecs>,
     lacks_registry: bool,
     /// The schemas that are known to be in their subjects, each with its topic.
     registered: HashSet<(Arc<str>, SchemaId, String)>,
 }
 
-/// Why a record has not passed.
+/// Why a record did not pass schema validation.
 enum Misfit {
     Rejected(String),
     NoRegistry(Failure),
@@ -52,7 +52,8 @@ impl From<RecordError> for Misfit {
 }
 
 impl SchemaRule {
-    /// `value` returns a setting of the topic in lower case.
+    /// Returns a topic's schema validation rules for keys and for values. `value` looks up a setting of the topic, in
+    /// lower case.
     pub(super) fn all(value: &dyn Fn(&str) -> String) -> Vec<Self> {
         let mut rules = Vec::new();
         for part in [Part::Key, Part::Value] {

@@ -22,10 +22,10 @@ const WHICH_FILES: &str =
     "dump the newest .checkpoint file and all .log files in __cluster_metadata-0 of one controller";
 const DAMAGED_RECORD: &str = "the record of a password is damaged, or lacks its keys: make the dump again";
 
-/// What the parts of a dump have said so far.
+/// The state collected so far from a dump of Kafka's metadata log.
 #[derive(Default)]
 pub(super) struct MetadataLog {
-    /// The part that is being read.
+    /// The snapshot or segment that is being read.
     part: Option<DumpedFile>,
     /// The newest snapshot.
     snapshot: Option<DumpedFile>,
@@ -71,7 +71,7 @@ struct Payload {
     data: CredentialRecord,
 }
 
-/// A removal has only the first two fields.
+/// A SCRAM credential record of Kafka's metadata log. A removal record has only `name` and `mechanism`.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct CredentialRecord {

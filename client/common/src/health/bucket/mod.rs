@@ -80,7 +80,8 @@ fn has_working_bucket(remote: &Remote, node: i32) -> bool {
     bucket.owner == BucketOwner::Ours && bucket.problem.is_none()
 }
 
-/// Returns a problem of the bucket. Its texts quote nodes and buckets, which must not control a terminal.
+/// Builds a health problem about the bucket. Its texts are escaped, because they quote nodes and buckets, which must
+/// not be able to send control characters to a terminal.
 fn problem(brokers: Vec<i32>, cause: String, effects: Vec<String>, advice: &str) -> Problem {
     let effects = effects.iter().map(|effect| escaped(effect)).collect();
     Problem { kind: Cause::Bucket, brokers, cause: escaped(&cause), effects, advice: escaped(advice) }

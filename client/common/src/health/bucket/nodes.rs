@@ -13,7 +13,8 @@ use crate::health::causes::examples;
 use crate::remote::Remote;
 use crate::units::human_duration;
 
-/// How long a failed read counts. A consumer that still needs the records fails again within this time.
+/// How long a failed read from the bucket counts as a problem. A consumer that still needs the records fails again
+/// within this time.
 const READ_FAILURE_COUNTS: Duration = Duration::from_secs(60);
 const TAKE_OVER: &str = "`highwater backup take-over` stops the uploads and backups of the other cluster: run it only on the cluster that you are keeping";
 
@@ -23,10 +24,11 @@ enum Fault {
     NoBucket,
     Unusable,
     NoOwner,
-    /// The owner has the id of this cluster, and a token that this cluster does not know.
+    /// The bucket's owner has this cluster's id but an unknown token, as when one of two clusters was started from a
+    /// copy of the other's disks.
     CopiedDisks,
     DamagedOwner,
-    /// The id of the cluster that has taken over.
+    /// The cluster with this id has taken over the bucket.
     TakenOver(String),
 }
 
@@ -176,7 +178,7 @@ pub(super) fn without_backups(remote: &Remote) -> Option<String> {
     ))
 }
 
-/// Returns a warning if the cluster has had backups, and their setting has gone.
+/// Returns a warning if the cluster used to make backups, but `remote.backup.ms` is no longer set.
 pub(super) fn forgotten_backups(remote: &Remote) -> Option<String> {
     let mut off = remote.buckets.values().filter(|bucket| bucket.backup_interval.is_none());
     let last = escaped(off.find_map(|bucket| bucket.backup_failure.as_ref())?);

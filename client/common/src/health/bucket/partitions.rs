@@ -19,7 +19,8 @@ const LATE_IF_FAILING: Duration = Duration::from_secs(10);
 const LATE_UPLOAD: Duration = Duration::from_secs(15 * 60);
 /// A backup that does not fail is a problem once it is this much older than two intervals.
 const LATE_BACKUP: Duration = Duration::from_secs(5 * 60);
-/// From these numbers of objects on, a partition gets a warning, and is a problem. Its uploads stop at 100,000.
+/// The number of objects in the bucket from which a partition gets a warning. From `TOO_MANY_OBJECTS` on it is a
+/// problem, and at 100,000 its uploads stop.
 const MANY_OBJECTS: i32 = 10_000;
 const TOO_MANY_OBJECTS: i32 = 90_000;
 
@@ -57,7 +58,8 @@ pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
     Some(Problem { kind: Cause::Restoring, ..problem(leaders(&restoring), cause, effects, advice) })
 }
 
-/// Uploads that make progress are late, too, once more waits on a node than its disk has free.
+/// Returns a problem if segment uploads are late. Uploads that make progress also count as late once a node's upload
+/// backlog exceeds its free disk space.
 pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeBytes) -> Option<Problem> {
     let mut bytes_left = free_bytes.clone();
     for partition in partitions.iter().filter(|partition| partition.waiting_for.is_some()) {

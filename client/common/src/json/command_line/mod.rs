@@ -13,18 +13,19 @@ use serde_json::value::RawValue;
 use super::{Choices, SchemaName, text_or_base64};
 use crate::record::CliRecord;
 
-/// The outer `Option` says whether the field exists, the inner one whether it is null.
+/// An optional JSON string field. The outer `Option` says whether the field exists, the inner one whether it is null.
 type Text = Option<Option<String>>;
 
 /// What became of a key or value that was to be decoded.
 #[derive(Default)]
 pub enum Decoding {
-    /// It is shown as it is.
+    /// The key or value was not decoded, and is shown as it is.
     #[default]
     None,
-    /// The record holds it as JSON. Its schema has this id and format.
+    /// The key or value was decoded, and the record now holds its JSON. The fields are the schema's id and format, and
+    /// the choices needed to encode it again.
     Done(i32, Format, Choices),
-    /// It is shown as it is, with this reason.
+    /// Decoding failed for this reason, so the key or value is shown as it is.
     Failed(String),
 }
 

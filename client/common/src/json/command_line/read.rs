@@ -161,7 +161,8 @@ fn pair(key: Bytes, value: &RawValue) -> Result<Header, String> {
     Ok(Header { key, value: text(value)? })
 }
 
-/// Null with a schema is a value of that schema, and no tombstone.
+/// Returns the bytes of a key or value from its JSON field or its base64 field. With `is_json` and `has_schema`, a JSON
+/// null is a value of that schema, not a tombstone.
 fn part(
     name: &str,
     field: Option<&RawValue>,

@@ -20,7 +20,8 @@ pub struct Encoder {
 pub struct Encoders {
     pub key: Option<Encoder>,
     pub value: Option<Encoder>,
-    /// What they have written, and the limit. With the defaults of its schema, `{}` may become large.
+    /// The number of bytes encoded so far, which `max_bytes` limits. A schema's defaults can expand even `{}` into a
+    /// large record.
     pub bytes: usize,
     pub max_bytes: usize,
 }
@@ -55,7 +56,8 @@ impl Encoders {
         Ok(bytes)
     }
 
-    /// Whether a header would name another schema than the prefix that is written.
+    /// Whether a record header with this name carries a schema id that would conflict with the prefix that these
+    /// encoders write.
     pub(super) fn replaces_header(&self, name: &str) -> bool {
         [Part::Key, Part::Value].into_iter().any(|part| part.header() == name && self.of(part).is_some())
     }

@@ -14,7 +14,7 @@ use super::encode::Encoders;
 use crate::json::Choices;
 use crate::position::http::TIMES_IN_SECONDS;
 
-/// The longest message of the JSON parser. It quotes the input.
+/// The maximum length of an error message from the JSON parser, which quotes the input.
 const MESSAGE_BYTES: usize = 300;
 
 /// Parses records within the limits of a request.
@@ -32,7 +32,7 @@ pub enum ParseError {
     /// The body, or a record in it, has a mistake.
     #[error("{0}")]
     Invalid(String),
-    /// It has more records than this.
+    /// The request has more records than this limit.
     #[error("a request has {0} records at most: send the rest in another")]
     TooManyRecords(usize),
 }
@@ -102,7 +102,8 @@ pub(super) fn in_record(number: usize, why: &str) -> ParseError {
     ParseError::Invalid(format!("record {number}: {why}"))
 }
 
-/// Fields that are not text stay JSON: the parser would copy a text in their place into its error, with six bytes for each.
+/// A record in an HTTP request, as first parsed. Fields that are not strings stay raw JSON: if one held a string
+/// instead, the parser would copy it into its error message, with up to six bytes for each byte.
 #[derive(Deserialize, Default)]
 #[serde(default, deny_unknown_fields)]
 struct GivenRecord<'a> {
@@ -184,7 +185,8 @@ impl GivenRecord<'_> {
         Ok(())
     }
 
-    /// Rejects what would be stored without the schema that its writer means.
+    /// Rejects a record whose fields contradict the schema parameters of the URL, because it would be stored without
+    /// the schema that its writer intends.
     fn check_schemas(&self, encoders: &Encoders) -> Result<(), String> {
         for (part, parameter, is_decoded, is_bytes) in [
             (Part::Key, "key_schema", self.key_schema.is_some(), self.key_base64.is_some()),
@@ -251,7 +253,8 @@ pub(super) fn decode(name: &str, mut text: String) -> Result<Vec<u8>, String> {
     STANDARD.decode(text).map_err(|why| format!("{name} is not base64: {why}"))
 }
 
-/// Returns the items of an array as JSON, but only one more than `most`.
+/// Returns the raw JSON of an array's items. It keeps at most `most + 1`, which is enough to detect that there are too
+/// many.
 pub(super) fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
     struct Items(usize);
 
@@ -281,7 +284,7 @@ pub(super) fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
     items.map_err(|why| why.to_string())
 }
 
-/// Returns the start of a message.
+/// Formats an error message, truncated to a fixed maximum length.
 pub(super) fn brief(message: &impl Display) -> String {
     struct Start(String);
 

@@ -44,7 +44,8 @@ struct ProxyRecord<'a> {
 }
 
 impl Parser {
-    /// Parses such a body. `partition` is the one that the URL names. One mistake rejects all.
+    /// Parses the body of a produce request in the format of Confluent's REST Proxy. `partition` is the one that the
+    /// URL names. One invalid record rejects the whole request.
     pub fn parse_rest_proxy(
         self,
         (topic, partition): (&str, Option<i32>),

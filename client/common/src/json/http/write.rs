@@ -11,10 +11,11 @@ use serde_json::value::RawValue;
 
 use crate::json::{Choices, OffsetText, SchemaName, text_or_base64};
 
-/// How a reader wants values.
+/// The format in which an HTTP client wants record values.
 #[derive(Clone, Copy)]
 pub struct Format {
-    /// A value that does not fit it gets the next one.
+    /// The preferred encoding. A value that does not fit it falls back to the next one: from JSON to text, and from
+    /// text to base64.
     pub encoding: Encoding,
     /// Longer values are cut to this many bytes.
     pub preview: usize,
@@ -39,9 +40,9 @@ pub struct DecodedRecord {
     pub value: Decoding,
 }
 
-/// What became of a key or a value.
+/// The result of decoding a key or a value with its schema.
 pub enum Decoding {
-    /// It names no schema, or nobody has looked.
+    /// The key or value names no schema, or decoding was not attempted.
     Plain,
     Done {
         id: i32,
@@ -49,7 +50,7 @@ pub enum Decoding {
         choices: Choices,
         json: Bytes,
     },
-    /// It names a schema, and keeps its bytes for this reason.
+    /// The key or value names a schema, but could not be decoded for this reason, and keeps its bytes.
     Failed(String),
 }
 

@@ -18,7 +18,8 @@ type Problems = Result<Vec<Problem>, SchemaError>;
 /// Which incompatible changes a comparison tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Mode {
-    /// Tolerates nothing. This is for conditions, where accepting more can mean rejecting more.
+    /// Tolerates no incompatible change. This is used for conditions such as `if`, where a subschema that accepts more
+    /// values can make the whole schema reject more.
     Exact,
     /// A property with a default may become required.
     Strict,
@@ -39,9 +40,11 @@ struct Comparison<'a, 's> {
     words: Words,
     steps: &'s mut Steps,
     same: Same<'a>,
-    /// The problems found for each claim. A claim has none while it is being proved, which ends the recursion of types.
+    /// The problems found for each claim, as a memo. A claim has none while it is being checked, which terminates the
+    /// recursion for recursive types.
     verdicts: HashMap<Claim<'a>, Vec<Problem>>,
-    /// The claims that hold so far, oldest first. Each may rest on earlier ones that are still being proved.
+    /// The claims that are assumed to hold so far, oldest first. Each may depend on earlier claims that are still being
+    /// checked.
     assumed: Vec<Claim<'a>>,
     depth: usize,
 }

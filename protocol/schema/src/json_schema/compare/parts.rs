@@ -67,8 +67,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(problems)
     }
 
-    /// Divides all possible properties into classes, and says of each whether both the writer's schema and the rule
-    /// list it by name or pattern.
+    /// Divides all possible properties of an object into classes: each listed name, each pattern of the writer, and all
+    /// others. Returns each class with whether both the writer's schema and `rule` list it.
     fn property_parts(
         &mut self,
         writer: &Writer<'a>,
@@ -201,7 +201,8 @@ fn has_default(schemas: &Writer<'_>, name: &str) -> bool {
     schemas.rules().any(|(schema, rule)| rule.property(name).is_some_and(|id| schema.has_default_at(id)))
 }
 
-/// Returns all schemas of a rule that may apply to a property, for when one of its patterns cannot be matched.
+/// Returns all subschemas of a rule that might apply to a property. This is the conservative fallback for when one of
+/// the rule's patterns cannot be evaluated.
 fn unknown_match(rule: &Rule, part: Part<'_>) -> Vec<Id> {
     let named = if let Part::Property(name) = part { rule.property(name) } else { None };
     rule.patterns().map(|(_, id)| id).chain([named.unwrap_or(rule.rest())]).collect()

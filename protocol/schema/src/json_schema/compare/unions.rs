@@ -88,7 +88,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(Vec::new())
     }
 
-    /// The index of a branch that takes all values of the writer, or why there is none.
+    /// Finds a branch of the reader's union that accepts all values of the writer. Returns its index, or the problems
+    /// that explain why there is none.
     fn find_branch(
         &mut self,
         writer: &Writer<'a>,

@@ -12,7 +12,8 @@ use crate::protobuf::wire::{self, Reader, Wire};
 use crate::typed::{Budget, Datum, Member};
 use crate::{RecordError, limits};
 
-/// Reads the record with the message of the same name in `reader`, if that has one.
+/// Decodes a Protobuf record into values for a Rust type. It uses the message type of the same name in `reader` if
+/// there is one, and otherwise the writer's.
 pub(in crate::protobuf) fn datum<'a>(
     types: &'a Types,
     payload: &'a [u8],

@@ -8,14 +8,15 @@ use uuid::Uuid;
 
 use super::{Spec, Target};
 
-/// Limit of passes over all topics. Each pass only balances what the last one left.
+/// Maximum number of balancing passes over all topics. Each pass only evens out the imbalance that the previous pass
+/// left.
 const ROUNDS: usize = 16;
 
 struct Balance<'a> {
     spec: &'a Spec,
     /// The subscribers of each topic.
     subscribers: BTreeMap<Uuid, Vec<&'a str>>,
-    /// The member that has each partition.
+    /// The member that each partition is assigned to, by topic id and partition number.
     owners: BTreeMap<Uuid, BTreeMap<i32, &'a str>>,
     /// The number of partitions of each member.
     loads: BTreeMap<&'a str, usize>,
@@ -91,7 +92,8 @@ impl<'a> Balance<'a> {
         }
     }
 
-    /// Moves partitions of a topic from the members with the most to those with the fewest. Returns how many.
+    /// Moves partitions of a topic from the members with the most partitions to the members with the fewest. Returns
+    /// the number of moved partitions.
     fn even_out_topic(&mut self, topic: Uuid) -> usize {
         let subscribers = self.subscribers.get(&topic).into_iter().flatten();
         let loads = subscribers.map(|id| self.loads.get(id).copied().unwrap_or(0));

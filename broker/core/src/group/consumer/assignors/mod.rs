@@ -27,7 +27,7 @@ pub(super) struct Spec {
 pub(super) struct Subscriber {
     pub(super) instance_id: Option<String>,
     pub(super) topics: BTreeSet<Uuid>,
-    /// Its part of the last target assignment.
+    /// The member's partitions in the previous target assignment.
     pub(super) assigned: Partitions,
 }
 

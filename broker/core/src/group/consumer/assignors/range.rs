@@ -9,11 +9,12 @@ use uuid::Uuid;
 
 use super::{Spec, Subscriber, Target};
 
-/// The unassigned rest of a topic.
+/// The partitions of a topic that the range assignor has not assigned yet.
 struct UnassignedRange {
     next: i32,
     quota: i32,
-    /// Number of members that get one more.
+    /// Number of remaining members that get one partition more than `quota`, because the partitions do not divide
+    /// evenly.
     extra: i32,
 }
 

@@ -14,7 +14,8 @@ use crate::registry::config::{supported_fields, unsupported_field};
 use crate::registry::copy::writer;
 
 impl SchemaPass<'_> {
-    /// The context comes first, so that its subjects inherit what they share with it.
+    /// Copies the registry configs of a context and its subjects. The context comes first, so that its subjects inherit
+    /// the values that they share with it.
     pub(super) async fn copy_configs(&self, context: &str, subjects: &[Subject]) -> Result<(), RegistryError> {
         let inherited = self.copy_config(&SubjectName::new(context, ""), None).await?;
         let live = subjects.iter().filter(|subject| !subject.live.is_empty());
@@ -60,7 +61,8 @@ impl SchemaPass<'_> {
         self.pass.note(Severity::Warning, FindingKind::Schema, &name.to_string(), &message);
     }
 
-    /// No registry lists its aliases, so this asks for the subjects that serializers derive from the names of topics.
+    /// Warns of subjects on the source that are aliases, which Highwater does not support. No registry lists its
+    /// aliases, so this checks the subjects that serializers derive from topic names.
     pub(super) async fn check_aliases(&self, topics: &[Topic]) -> Result<(), RegistryError> {
         if self.is_highwater().await {
             return Ok(());
@@ -85,7 +87,7 @@ impl SchemaPass<'_> {
         Ok(())
     }
 
-    /// Sets the fields whose values in force differ.
+    /// Sets the fields of a subject's or context's config whose effective values differ from the source's (`theirs`).
     async fn set_config(&self, name: &SubjectName, theirs: Config) {
         let ours = self.pass.mirrors.cluster.image().registry.config(name);
         let differing = Config {

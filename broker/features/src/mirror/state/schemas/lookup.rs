@@ -15,7 +15,7 @@ use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 use crate::registry::Reader;
 
-/// Gives a reader an image that has a schema, if it is missing and the source of a mirror has it.
+/// Copies a missing schema from the source of a mirror, if a source has it, and updates the reader's metadata image.
 pub async fn fetch_from_source(
     mirrors: &Arc<Mirrors>,
     reader: &mut Reader,
@@ -34,7 +34,8 @@ pub async fn fetch_from_source(
     Ok(())
 }
 
-/// Copies a schema if a source has it. The error is one that readers try again after: it says nothing about their record.
+/// Copies a schema if the source of a mirror has it. A failure returns a retriable error, because it says nothing about
+/// the reader's record.
 async fn fetch_schema(mirrors: &Arc<Mirrors>, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
     let reason = match timeout(MIRROR_SCHEMA_WAIT, look_in_sources(mirrors, context, schema_id)).await {
         Ok(Ok(())) => return Ok(()),
@@ -74,7 +75,8 @@ async fn look_in_sources(mirrors: &Arc<Mirrors>, context: &str, schema_id: Schem
 }
 
 impl SchemaPass<'_> {
-    /// Copies all subjects that have the schema, because a reader may have the rights for only one of them.
+    /// Copies all subjects of the source that have this schema, because a reader may have permissions for only one of
+    /// them.
     async fn copy_holders(&self, context: &str, schema_id: SchemaId) -> Result<(), SourceError> {
         let (context, id) = match schema_id {
             SchemaId::Id(id) => (context.to_owned(), id),

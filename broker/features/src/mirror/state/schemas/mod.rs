@@ -21,17 +21,17 @@ use crate::mirror::limits::MIRROR_REGISTRY_CHECK_TIME;
 use crate::mirror::service::Compared;
 use crate::registry::copy::writer;
 
-/// A pass over a registry.
+/// One sync pass that copies the schema registry of a mirror's source.
 struct SchemaPass<'a> {
     pass: &'a Pass<'a>,
     registry: Registry,
-    /// The context of the subjects that name none: that of the registry's URL.
+    /// The registry context of subjects whose names have none. It comes from the registry's URL.
     context: String,
     compared: &'a Compared,
     is_dry_run: bool,
 }
 
-/// A subject of the source.
+/// A subject in the schema registry of a mirror's source, with its version numbers.
 struct Subject {
     name: SubjectName,
     versions: BTreeSet<i32>,
@@ -45,7 +45,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Leaves room for the registry's other clients. Highwater's own has no rate limit, and a standby needs its schemas soon.
+    /// Copies the schemas at a reduced request rate, so that the source registry's other clients are not throttled. A
+    /// Highwater source is read at full speed: it has no rate limit, and a standby needs its schemas soon.
     pub(super) async fn copy_schemas_in_background(&self, compared: &Compared) -> Result<(), String> {
         let Some(mut pass) = SchemaPass::new(self, compared, false) else { return Ok(()) };
         if !pass.is_highwater().await {
@@ -55,7 +56,8 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Takes a sign that the source has schemas.
+    /// Records a finding if the mirror copies no schemas although the source seems to have some. `sign` describes the
+    /// evidence for that.
     pub(super) fn check_registry_is_copied(&self, severity: Severity, sign: &str) {
         if self.source.registry().is_none() {
             let message = format!(
@@ -66,7 +68,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Notes what could not be copied, and returns the number of versions.
+    /// Checks in a dry run which schemas could not be copied, and records findings about them. Returns the number of
+    /// schema versions on the source, if it is known.
     pub(super) async fn check_schemas(&self, topics: &[Topic]) -> Result<Option<usize>, String> {
         let compared = Compared::default();
         let Some(pass) = SchemaPass::new(self, &compared, true) else { return Ok(None) };
@@ -126,7 +129,7 @@ impl<'a> SchemaPass<'a> {
             && matches!(self.registry.is_confluent().await, Ok(false))
     }
 
-    /// Returns the number of versions on the source.
+    /// Copies all schema versions, configs and soft deletions. Returns the number of versions on the source.
     async fn copy_all(&self) -> Result<usize, RegistryError> {
         if self.registry.formats().await.is_err_and(|error| error.kind() == RegistryErrorKind::Unsupported) {
             let message = "the registry is older than Confluent's 5.5, and does not list soft-deleted versions: records that name one \
@@ -156,7 +159,7 @@ impl<'a> SchemaPass<'a> {
         Ok(listed.len())
     }
 
-    /// Copies the versions of subjects. Returns those that could be listed.
+    /// Copies the versions of these subjects. Returns the subjects whose versions could be listed.
     async fn copy_subjects(&self, names: &[String]) -> Vec<Subject> {
         let mut subjects = Vec::new();
         for result in concurrently(names.iter().map(|name| self.copy_subject(name)).collect()).await {
@@ -196,7 +199,8 @@ impl<'a> SchemaPass<'a> {
         Ok(Some(subject))
     }
 
-    /// After a permanent deletion, the source uses the numbers of versions again. Between two passes, only their ids show that.
+    /// Makes the pass compare a subject's versions again if the source has replaced them. After a permanent deletion,
+    /// the source reuses version numbers, and only the schema ids show that.
     async fn forget_if_replaced(&self, text: &str, subject: &Subject) -> Result<(), RegistryError> {
         let names = subject.version_names();
         let Some(last) = names.iter().rfind(|name| self.compared.0.lock().contains(name)) else { return Ok(()) };
@@ -209,7 +213,7 @@ impl<'a> SchemaPass<'a> {
         Ok(())
     }
 
-    /// Notes a subject whose latest version is not in its list.
+    /// Warns if the source's list of a subject's versions is truncated, so that it lacks the latest version.
     async fn check_latest(&self, text: &str, subject: &Subject) -> Result<(), RegistryError> {
         let latest = self.registry.version(text, None, SoftDeleted::Exclude).await?.version;
         if !subject.live.contains(&latest) {
@@ -253,7 +257,8 @@ impl<'a> SchemaPass<'a> {
         }
     }
 
-    /// A version can go only after those that reference it. So this repeats until a round gets no further.
+    /// Soft-deletes these schema versions. A version can be deleted only after those that reference it, so this repeats
+    /// until a round makes no progress.
     async fn soft_delete(&self, mut left: Vec<VersionName>) {
         let mut writer = writer(&self.pass.mirrors.schemas);
         loop {
@@ -272,7 +277,8 @@ impl<'a> SchemaPass<'a> {
         }
     }
 
-    /// Returns a subject's name as the source's URL takes it.
+    /// Returns a subject's name as requests to the source registry need it: relative to the context in the registry's
+    /// URL.
     fn source_name(&self, subject: &SubjectName) -> String {
         subject.within(&self.context)
     }

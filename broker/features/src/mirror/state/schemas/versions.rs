@@ -18,11 +18,11 @@ use crate::registry::{Submission, parse_with};
 const WAYS_OUT: &str =
     "delete it here permanently if no record of this cluster uses it, or mirror without --source-registry";
 
-/// Why a version is not copied.
+/// Why a schema version cannot be copied from a mirror's source.
 enum Obstacle {
-    /// The next pass may succeed.
+    /// The failure is temporary, so the next sync pass may succeed.
     Passing(String),
-    /// Records would be read with the wrong schema, or the registry takes no import.
+    /// Records would be read with the wrong schema, or this registry does not accept imports.
     Conflict(String),
     /// This registry cannot store such a schema.
     Unsupported(String),
@@ -90,7 +90,8 @@ impl SchemaPass<'_> {
         })
     }
 
-    /// Checks that neither the id nor the number means something else here.
+    /// Checks that neither the schema id nor the version number of an imported version is used for another schema in
+    /// this cluster.
     async fn check_free(&self, name: &VersionName, submission: &Submission) -> Result<(), Obstacle> {
         let image = self.pass.mirrors.cluster.image();
         let id = submission.id.unwrap_or_default();

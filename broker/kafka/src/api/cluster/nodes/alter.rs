@@ -103,7 +103,8 @@ fn describe_moves<'a>(image: &Image, moves: impl Iterator<Item = &'a Move>) -> V
     described
 }
 
-/// Waits for the addresses that the nodes of a cluster report just after its upgrade.
+/// Waits briefly until the image has the peer address of every unfenced broker. Just after an upgrade, the nodes may
+/// not have reported theirs yet.
 async fn wait_for_addresses(server: &Server) {
     let deadline = Instant::now() + USAGE_WAIT;
     while lacks_an_address(&server.image()) && Instant::now() < deadline {

@@ -137,7 +137,8 @@ fn could_lead(node: &Node, image: &Image, node_id: i32) -> bool {
     node.is_alive(node_id) && image.operations.mode(node_id) == Mode::Active
 }
 
-/// Returns the replicas that wait for an operator: those that have stopped, and the new ones of partitions that have lost most disks.
+/// Returns the replicas that need an operator's action: those that are offline or in conflict with their leader, and
+/// the new replicas of partitions that have lost a majority of their disks.
 fn unusable_replicas(image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedReplica> {
     let stopped = stopped_replicas(usage);
     let mut unusable = Vec::new();
@@ -184,7 +185,8 @@ fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
     moves
 }
 
-/// Returns the move of a partition, if one waits or runs. `sizes` has the bytes of its replicas, by node.
+/// Describes a partition's move if one is planned or running. `sizes` has the size in bytes of each of its replicas, by
+/// node id.
 fn describe_move(
     node: &Node,
     image: &Image,

@@ -49,7 +49,8 @@ pub(super) fn stopped_replicas(usage: &BTreeMap<i32, NodeUsage>) -> StoppedRepli
     stopped
 }
 
-/// Checks all partitions of the request, changes them, and waits until they have leaders.
+/// Runs a recovery operation of AlterNodes: validates all partitions of the request, submits the changes to the
+/// controller, and waits until the partitions have leaders.
 pub(super) async fn recover(
     server: &Arc<Server>,
     operation: NodeOperation,
@@ -79,7 +80,8 @@ pub(super) async fn recover(
     waited
 }
 
-/// Asks the controller to change the partitions, each of which comes with its chosen replica.
+/// Submits a recovery command for each partition to the controller, and waits for the replies. `chosen` has the Raft id
+/// of the replica that each command applies to.
 async fn change(
     server: &Arc<Server>,
     operation: NodeOperation,
@@ -161,8 +163,8 @@ fn check(
     Err(Rejection::new(ErrorCode::EligibleLeadersNotAvailable, reason))
 }
 
-/// Whether a partition lost a disk during a replica move. Only its leader knew whether the old or the new replicas
-/// vote.
+/// Returns whether a partition lost a disk during a reassignment. Its voters are then unknown, because only its leader
+/// knew whether the old or the new replicas were the voters.
 fn has_unknown_voters(partition: &Partition) -> bool {
     !partition.reassigned_from.is_empty() && !partition.lost.is_empty()
 }

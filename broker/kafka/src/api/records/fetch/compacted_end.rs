@@ -66,8 +66,9 @@ impl Gap {
         batch.freeze()
     }
 
-    /// Returns batches that end where the gap does. If the last one has lost its last record, it gives up the offsets after its
-    /// records, and a marker follows.
+    /// Extends `batches` to the end of the gap. If compaction has removed the last record of the last batch, that
+    /// batch's offset range is shortened to its remaining records, and a commit marker is appended for the gap's last
+    /// offset.
     pub(super) fn marker_after(&self, batches: Bytes) -> Bytes {
         let Some(last) = Batch::all(batches.clone()).ok().and_then(|mut all| all.pop()) else { return batches };
         let Some(records_end) = records_end(&last).filter(|end| *end < self.offsets.end) else { return batches };
@@ -121,7 +122,7 @@ pub(super) fn removed_until(reads: &Reads, partition: &Arc<dyn Partition>, from:
     (records_end(&batch)? <= from).then_some(batch.header.next_offset())
 }
 
-/// Finds the last batch of these offsets on the disk, by a binary search.
+/// Finds the last batch within these offsets on the local disk, by binary search.
 pub(super) fn last_batch(reads: &Reads, partition: &Arc<dyn Partition>, offsets: Range<Offset>) -> Option<Records> {
     let mut low = offsets.start.max(partition.reader().first_offset());
     let mut high = offsets.end;
@@ -147,7 +148,8 @@ fn records_end(batch: &Batch) -> Option<Offset> {
     last_record(batch).map(|record| Offset(record.offset + 1))
 }
 
-/// Returns `None` if the batch is empty or unreadable, or too large to decompress on this thread.
+/// Returns the last record of a batch. Returns `None` if the batch is empty or unreadable, or too large to decompress
+/// on this thread.
 fn last_record(batch: &Batch) -> Option<Record> {
     let mut last = None;
     for record in records(batch, INFLATED_HERE).ok()? {

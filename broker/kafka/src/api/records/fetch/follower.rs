@@ -14,7 +14,7 @@ use highwater_protocol::ids::{LeaderEpoch, Offset};
 
 use super::options::FetchOptions;
 
-/// What may be read of a partition on this node.
+/// The offsets of a partition that consumers may read from this node, as its leader or as a follower.
 pub(super) struct ReadableView {
     pub(super) view: View,
     /// The leader's epoch.
@@ -23,7 +23,8 @@ pub(super) struct ReadableView {
     pub(super) is_led: bool,
 }
 
-/// Returns what may be read of a partition on this node, or an error.
+/// Returns the offsets of a partition that this fetch may read on this node. Fails unless the node is the leader, or a
+/// caught-up follower that the consumer may read from.
 pub(super) fn readable_view(
     server: &Server,
     partition: &Arc<dyn Partition>,

@@ -39,8 +39,8 @@ pub(super) struct FoundRecords {
     pub(super) ending: Option<Ending>,
 }
 
-/// Checks the consumer's epoch and offset, and finds its batches. Everything else that the consumer has to know goes
-/// into `data`.
+/// Validates the consumer's leader epoch and fetch offset, and finds the batches to return. The other fields of the
+/// partition's response are written to `data`.
 pub(super) fn find_records(
     rights: &Rights<'_>,
     partition: &Arc<dyn Partition>,
@@ -141,9 +141,10 @@ pub(super) fn find_records(
     Ok(Some(FoundRecords { records, below, ending }))
 }
 
-/// Moves a consumer past a partition's last readable offsets when they have no records. Returns the batch from which to
-/// build a placeholder batch, or puts the whole answer into `data`. Neither ends the fetch's wait, so a client that
-/// does not advance does not busy-loop.
+/// Moves a consumer past the last readable offsets of a partition when they have no records. Either returns the batch
+/// from which a placeholder batch is built later, or writes the complete answer to `data`.
+///
+/// Neither result ends the fetch's wait early, so a client that does not advance does not busy-loop.
 fn find_end(
     server: &Server,
     partition: &Arc<dyn Partition>,

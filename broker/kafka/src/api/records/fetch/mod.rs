@@ -47,7 +47,8 @@ pub(crate) fn handle(context: &RequestContext, mut reader: Reader) -> Result<Ans
     Ok(Answer::Pending(Box::pin(run_timed(context, request))))
 }
 
-/// Decodes a fetch of many partitions only once it has its working memory. Until then it holds no more than its bytes.
+/// Handles a fetch of many partitions. It reserves the working memory before it decodes the request, so that a waiting
+/// fetch holds only its raw bytes.
 async fn run_wide(context: RequestContext, mut reader: Reader) -> Response {
     context.reserve_response(reader.remaining().saturating_mul(FETCH_MEMORY_FACTOR)).await;
     let decoded = FetchRequest::decode(&mut reader, context.version);
@@ -148,7 +149,8 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     response
 }
 
-/// Reads until there are enough bytes or the time is up. The last read comes after the last wait, with the rights of that time.
+/// Reads the partitions of a fetch, and waits for more records until there are enough bytes or the maximum wait time is
+/// over. The final read happens after the last wait, so it checks the client's current permissions.
 async fn read_and_wait(
     context: &RequestContext,
     partitions: &mut FetchedPartitions,

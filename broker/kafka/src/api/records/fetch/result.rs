@@ -175,7 +175,8 @@ impl FetchResult {
         }
     }
 
-    /// Returns how long the fetch may take. If it has no records at all, it waits a little for the bucket in any case.
+    /// Returns how long the fetch may wait. If it has no records yet and a download from the bucket is running, that is
+    /// at least the configured wait for remote reads, even if the client asked for less.
     pub(super) fn max_wait(&self, server: &Server, options: &FetchOptions) -> Duration {
         if self.download.is_none() || self.requested_bytes() > 0 {
             return options.max_wait;
@@ -210,8 +211,8 @@ impl FetchResult {
         names_any
     }
 
-    /// Takes memory for the records that the response copies, and leaves those to the next fetch for which there is none. Returns the
-    /// bytes that it copies.
+    /// Reserves memory for the records that the response has to copy. Partitions whose records do not fit are left to
+    /// the next fetch. Returns the number of bytes that will be copied.
     pub(super) async fn fit_to_memory(&mut self, context: &RequestContext) -> usize {
         let wanted_bytes = self.slices().map(PartitionSlice::copied_bytes).sum();
         let max_bytes = context.reserve_response_up_to(wanted_bytes).await;

@@ -12,11 +12,12 @@ use highwater_protocol::records::batch::RecordsError;
 
 use crate::api::records::record_check::BatchError;
 
-/// Why a batch does not reach its next stage.
+/// Why a produced batch is rejected before it is appended.
 pub(super) enum Rejected {
     /// The handler answers with this error.
     Error(ProduceError),
-    /// A node lacks disk space or memory. The machine of this replica has to learn of that, and answers.
+    /// A node lacks disk space or memory. The rejection is submitted to this replica's state machine, which has to
+    /// record it and then sends the reply.
     Shortage(Arc<Replica<DataMachine>>, Shortage),
 }
 
@@ -143,7 +144,8 @@ impl ProduceError {
 }
 
 impl BadRecords {
-    /// Returns the variant for these positions, which is `several` if there is more than one.
+    /// Returns the variant for the records at these positions: `None` for no record, `Described` for one, and `several`
+    /// for more.
     fn of(positions: Vec<i32>, several: fn(Vec<i32>) -> Self) -> Self {
         match positions[..] {
             [] => Self::None,

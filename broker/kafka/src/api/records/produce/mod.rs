@@ -40,7 +40,8 @@ use self::stages::{PartitionName, ReadyBatch, Reserved, Stage, Validated};
 use super::schemas::Validator;
 use crate::api::request::{Answer, RequestContext};
 
-/// A request whose batches were taken out of it. Lists of its batches are in the order of `partitions`.
+/// The state of a produce request after its batches were taken out of it. All lists of its batches are in the order of
+/// `partitions`.
 struct Submission {
     partitions: Partitions,
     options: ProduceOptions,
@@ -51,7 +52,7 @@ struct Submission {
     is_unanswered: bool,
 }
 
-/// A batch whose checks are finished, and that may have to wait for its replica's backlog.
+/// A batch that has passed through validation, and may have to wait until its replica's replication backlog is sent.
 enum Waiting {
     Validated(Validated),
     Reserved(Reserved),
@@ -161,8 +162,8 @@ async fn finish_checks(
     prepared.validate(validator).await.map(Waiting::Validated)
 }
 
-/// Waits until the earlier records of a batch's partition have left for a majority of its replicas. Fails if the batch
-/// is dropped at the deadline.
+/// Applies backpressure: waits until the partition's earlier records have been sent to a majority of its replicas. At
+/// the deadline, a non-idempotent batch is dropped with an error, while an idempotent one is still appended.
 async fn wait_for_backlog(
     server: &Server,
     batch: &Result<Waiting, Rejected>,
@@ -245,7 +246,8 @@ fn submit_batch(server: &Server, options: &ProduceOptions, reserved: Reserved, a
     Submitted { reply, volume, _reservations: reservations }
 }
 
-/// Lets the machine reject a batch for a shortage. Otherwise it would take the producer's next batch for a gap.
+/// Submits the rejection of a batch for lack of disk space or memory to the replica's state machine. Otherwise the
+/// machine would see the producer's next batch as a gap in its sequence numbers.
 fn submit_shortage(
     replica: &Arc<Replica<DataMachine>>,
     options: &ProduceOptions,

@@ -27,7 +27,8 @@ pub(super) struct ProduceOptions {
     pub(super) has_transactional: bool,
     /// Whether transactional batches of several producers are in the request.
     pub(super) has_many_producers: bool,
-    /// Whether a node writes dead letters. Only the node chooses the client id of a delegated connection.
+    /// Whether the request comes from a node that writes dead letters, which may exceed the topic's size limit. It is
+    /// recognized by its client id, which only the node can choose on a delegated connection.
     pub(super) has_dead_letters: bool,
     pub(super) timeout_ms: u64,
     pub(super) clock: Clock,

@@ -33,7 +33,7 @@ const KNOWS_ABORTABLE: i16 = 11;
 /// The partitions of a request, by topic. Their records have been taken out.
 pub(super) type Partitions = ByTopic<Option<BytesMut>>;
 
-/// A batch that its replica has decided, and whose reply may still wait for a commit.
+/// A batch that was submitted to its replica. The replica's reply may still be waiting for the commit.
 pub(super) struct Submitted {
     pub(super) reply: Reply<data::Reply>,
     /// The traffic to count if the batch is written.
@@ -97,7 +97,7 @@ pub(super) async fn answer(
     ProduceResponse { responses, throttle_time_ms, node_endpoints }
 }
 
-/// Returns the first error of a request without a response.
+/// Waits for the batches of a produce request with `acks=0`, and returns the first error code, if any.
 pub(super) async fn first_error(
     server: Arc<Server>,
     batches: Vec<Result<Submitted, ProduceError>>,

@@ -49,7 +49,8 @@ pub(super) struct PartitionName<'a> {
     pub(super) partition: i32,
 }
 
-/// The replica that a batch goes to, and the terms of the write. It is the same in all stages.
+/// The replica that a produced batch goes to, with the `acks` and the transaction of the write. It stays the same
+/// through all stages of the batch.
 pub(super) struct Target {
     pub(super) replica: Arc<Replica<DataMachine>>,
     pub(super) acks: Acks,
@@ -101,7 +102,8 @@ pub(super) struct Validated {
     pub(super) objection: Option<Box<Objection>>,
 }
 
-/// A batch that can be submitted: it has its disk space within the limits of its prefixes, or an objection.
+/// A batch that is ready to be submitted. It has either reserved its disk space within the prefix limits of its topic,
+/// or carries the reason for its rejection.
 pub(super) struct Reserved {
     pub(super) batch: Validated,
     pub(super) reservations: Vec<DiskReservation>,
@@ -141,7 +143,8 @@ impl Target {
         Ok(Self { replica, acks, transaction: None, log_start })
     }
 
-    /// Returns the rejection for a failed check of records. A lack of memory says nothing about the batch.
+    /// Converts the error of a record check into a rejection. A lack of memory is reported as a shortage, because it
+    /// does not mean that the batch is invalid.
     fn reject(self, error: BatchError) -> Rejected {
         match error {
             BatchError::Records(RecordsError::NoMemory(message)) => {
@@ -153,7 +156,8 @@ impl Target {
 }
 
 impl Stage {
-    /// Checks the records that a request has for a partition, and takes them as far as that needs no slow work.
+    /// Checks a partition's batch in a produce request, and advances it through as many stages as possible without slow
+    /// work.
     pub(super) fn reached_at_once(
         rights: &Rights<'_>,
         name: &PartitionName<'_>,
@@ -303,7 +307,8 @@ impl Prepared {
 }
 
 impl Validated {
-    /// Reserves disk space within the limits of the topic's prefixes. A batch with an objection needs none.
+    /// Reserves disk space for the batch within the prefix limits of its topic. A batch that already has a reason for
+    /// its rejection needs none.
     pub(super) async fn reserve(mut self, server: &Server, deadline: Instant) -> Reserved {
         let mut reservations = Vec::new();
         if self.objection.is_none() {
