@@ -96,7 +96,7 @@ pub struct MemoryReport {
     pub(crate) bytes: u64,
     /// How short the node is of memory for each kind of state, indexed by the kind's number. Empty if all kinds have
     /// enough.
-    #[prost(enumeration = "MemoryRoom", repeated, tag = "2")]
+    #[prost(enumeration = "MemoryPressure", repeated, tag = "2")]
     pub(crate) pressures: Vec<i32>,
     /// The memory that is left for partitions, ACLs and similar state. Release 0.4 sends neither this field nor
     /// `max_replicas`.
