@@ -67,9 +67,9 @@ impl ResourceLimits {
 
     /// Charges `used` to the quota of a user and a client id, if one applies. Returns how long the client has to wait,
     /// and the rate of the quota.
-    pub fn charge_client(&self, (user, client_id): (&str, &str), key: QuotaKey, used: f64) -> Option<(Duration, f64)> {
-        let (entity, rate) = self.cluster.image().security.quotas.of_client(user, client_id, key)?;
-        Some((self.charge((entity, key), rate, used), rate))
+    pub fn charge_client(&self, client: (&str, &str), key: QuotaKey, used: f64) -> Option<(Duration, f64)> {
+        let quotas = &self.cluster.image().security.quotas;
+        self.meters.charge_client(quotas, client, key, used, self.cluster.clocks().uptime())
     }
 
     /// Charges `used` to a quota, and returns how long its clients have to wait to stay within `rate`.

@@ -19,7 +19,7 @@ use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
 pub(crate) async fn create(server: &Arc<Server>) -> JoinHandle<()> {
     let this = Arc::clone(server);
     let mut creation = tokio::spawn(async move {
-        for (user, password) in &this.config.security.first_users {
+        for (user, password) in &this.config().security.first_users {
             if exists(&this, user) {
                 tracing::info!(user, "a configured user exists already, and keeps its password");
             }

@@ -4,7 +4,6 @@
 //! leader stops halfway, the topic reopens by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};

@@ -1,7 +1,6 @@
 //! Gives recovered partitions of `__consumer_offsets` the offsets that only the backup has. The next backup would drop them.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_client::admin::CommittedOffset;

@@ -178,12 +178,12 @@ impl Hello {
     /// Returns why this node rejects the other one, if it does.
     pub(super) fn rejection(&self, port: &PeerPort, cluster: &Cluster, sender: &SenderIds) -> Option<String> {
         let identity = cluster.node().identity();
-        let cluster = uuid(&self.cluster_id);
+        let cluster_id = uuid(&self.cluster_id);
         let listed = cluster.node().node_addresses();
         let sender = sender.clone().among(&listed);
-        if cluster != identity.cluster_id {
+        if cluster_id != identity.cluster_id {
             Some(format!(
-                "node {} belongs to cluster {cluster}, but this is cluster {}: check its list of nodes and its data directory",
+                "node {} belongs to cluster {cluster_id}, but this is cluster {}: check its list of nodes and its data directory",
                 self.node_id, identity.cluster_id
             ))
         } else if let Some(wanted) = self.to.filter(|wanted| *wanted != port.own) {

@@ -22,10 +22,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use highwater_node::{Caller, Formation, Node, NodeError};
+use highwater_node::{Caller, Formation, NodeError};
 use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
-use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::platform;
 use highwater_services::cluster::Cluster;
 use highwater_services::config::{Config, PeerAddress};

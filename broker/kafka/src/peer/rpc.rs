@@ -231,7 +231,7 @@ impl PeerService {
     /// Returns why this node answers no requests, if it does not.
     fn why_closed(&self) -> Option<String> {
         let own = self.0.own;
-        if self.0.serving_node()?.node.is_second_cluster() {
+        if self.0.serving_node()?.node().is_second_cluster() {
             return Some(format!("node {own} is a second cluster: see its /readyz"));
         }
         // A single node listens only to learn whether another cluster claims it.
@@ -254,7 +254,7 @@ impl PeerService {
             // Older releases name only the address that they have for the node.
             None => {
                 let address = request.uri().authority()?.as_str();
-                let nodes = cluster?.node.node_addresses();
+                let nodes = cluster?.node().node_addresses();
                 let listed = nodes.iter().filter(|(_, listed)| *listed == address).map(|(node_id, _)| *node_id);
                 listed.min_by_key(|node_id| *node_id != own)?
             }

@@ -39,7 +39,7 @@ const BUCKETS_US: [u64; 17] = [
 
 /// Counts of latencies by bucket.
 #[derive(Default)]
-pub(crate) struct Histogram {
+pub struct Histogram {
     buckets: [AtomicU64; BUCKETS_US.len()],
     sum_us: AtomicU64,
 }
@@ -98,7 +98,7 @@ impl Drop for CountedClient {
 }
 
 impl Histogram {
-    pub(crate) fn add(&self, took: Duration) {
+    pub fn add(&self, took: Duration) {
         let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let index = BUCKETS_US.iter().position(|bound| us <= *bound).unwrap_or(0);
         if let Some(bucket) = self.buckets.get(index) {
@@ -107,7 +107,7 @@ impl Histogram {
         self.sum_us.fetch_add(us, Ordering::Relaxed);
     }
 
-    pub(crate) fn write(&self, page: &mut Page, name: &str, label: &str) {
+    pub fn write(&self, page: &mut Page, name: &str, label: &str) {
         let mut count = 0;
         let comma = if label.is_empty() { "" } else { "," };
         for (bound, bucket) in BUCKETS_US.iter().zip(&self.buckets) {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use highwater_core::controller::security::quotas::{Entity, QuotaKey};
+use highwater_core::controller::security::quotas::{Entity, QuotaKey, Quotas};
 use parking_lot::Mutex;
 
 /// The burst that a client may use at once after a pause, as a duration at its quota's rate. Kafka similarly averages
@@ -38,6 +38,19 @@ impl Default for Meters {
 }
 
 impl Meters {
+    /// Charges a user and its client id, if they have this quota. Returns for how long they have to wait, and their rate.
+    pub fn charge_client(
+        &self,
+        quotas: &Quotas,
+        (user, client_id): (&str, &str),
+        key: QuotaKey,
+        used: f64,
+        now: Duration,
+    ) -> Option<(Duration, f64)> {
+        let (entity, rate) = quotas.of_client(user, client_id, key)?;
+        Some((self.charge((entity, key), rate, used, now), rate))
+    }
+
     /// Charges `used` to a quota, and returns how long the client has to wait to stay within `rate`. `now` counts from
     /// any fixed time.
     pub fn charge(&self, who: (Entity, QuotaKey), rate: f64, used: f64, now: Duration) -> Duration {

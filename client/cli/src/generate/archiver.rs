@@ -77,7 +77,7 @@ pub(super) fn archiver(arguments: &ArchiverArguments) -> Result<String, Failure>
     typed.check(*system).map_err(Failure::Usage)?;
     let parsed = ArchiveArguments::from_arg_matches(&typed.matches).expect("its own parser has accepted them");
     parsed.format.chosen()?;
-    typed.value("to").map(|to| parsed.place.place(Some(to))).transpose()?;
+    typed.value("to").map(|to| parsed.address.address(Some(to))).transpose()?;
 
     let topic = typed.topic().map_err(Failure::Usage)?;
     let folder = typed.value("to").filter(|to| !is_s3(to)).map(|to| to.trim().trim_start_matches("file://"));

@@ -55,8 +55,7 @@ pub(crate) fn alter(
         if let Err(Rejection { code, message }) = check_added_replicas(&context.server, &request).await {
             return context.respond(&rejected(&request, code, Some(message)));
         }
-        let answer = context.server.cluster().act(|actions| forward(&context, request, actions));
-        answer
+        context.server.cluster().act(|actions| forward(&context, request, actions))
     }))
 }
 

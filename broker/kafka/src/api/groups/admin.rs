@@ -44,9 +44,7 @@ fn ask_coordinators<R: TypedRequest<Request>, M: Message + Send + 'static, F: Fu
     context.respond_exclusively(async move {
         let server = &owned_context.server;
         let submitting = server.limits().broad_requests().run(owned_context.response_caller_id(), |_memory| {
-            let waiting =
-                server.cluster().act(|actions| submit_each(&owned_context, groups, operation, request, actions));
-            waiting
+            server.cluster().act(|actions| submit_each(&owned_context, groups, operation, request, actions))
         });
         answer(submitting.await).await
     })

@@ -67,7 +67,7 @@ async fn operate(
     response.source_cluster_id.clone_from(&mirror.source_cluster_id);
     let topics = &request.topics[..];
     let is_dry_run = request.validate_only;
-    let mut attempt = Attempt { server, mirror, topics, is_dry_run, ends: &mut response.ends };
+    let mut attempt = Attempt { mirrors: server.mirrors(), mirror, topics, is_dry_run, ends: &mut response.ends };
     match operation {
         Create | Alter => settings::alter(server, request, mirror, response).await,
         Pause => pause(server, request, mirror, true).await,
@@ -179,7 +179,7 @@ async fn resync(server: &Arc<Server>, request: &AlterMirrorsRequest, mirror: &Mi
     if !highwater_features::registry::catch_up(server.cluster()).await {
         return Err(not_created_yet("the controller does not answer".to_owned()));
     }
-    mirror::state::copy_topics(server, mirror, &source, &request.topics).await.map_err(not_created_yet)
+    mirror::state::copy_topics(server.mirrors(), mirror, &source, &request.topics).await.map_err(not_created_yet)
 }
 
 fn nothing_deleted(why: String) -> Rejection {

@@ -35,7 +35,7 @@ pub(super) async fn reserve(
     } else {
         "trim topics, lower their retention"
     };
-    claim.reserve(server, deadline).await.map_err(|refusal| match refusal {
+    claim.reserve(server.limits(), deadline).await.map_err(|refusal| match refusal {
         NoDisk::FreeSpace(reason) => {
             Objection::PrefixFull(format!("{reason}: {advice}, delete topics, or ask an administrator for more"))
         }

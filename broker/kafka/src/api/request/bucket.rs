@@ -90,8 +90,7 @@ impl BucketTest {
                 Ok(()) => Rejected::default(),
                 Err(cause) => Rejected { resources: self.resources, cause },
             };
-            let answer = context.server.cluster().act(|actions| handle(&context, rejected, actions));
-            answer
+            context.server.cluster().act(|actions| handle(&context, rejected, actions))
         }))
     }
 }

@@ -59,12 +59,8 @@ async fn abort(server: &Server, marker: &WritableTxnMarker, topic: &str, index: 
     };
     let search = server.cluster().act(|actions| server.node().find_hanging(vec![((topic_id, index), open)], actions));
     let hanging = search.await.ok_or(ErrorCode::CoordinatorNotAvailable)?.pop();
-    let abort = server.node().abort_hanging(
-        hanging.ok_or(ErrorCode::TransactionCoordinatorFenced)?,
-        server.clock(),
-        &mut actions,
-    );
-    actions.run(server.cluster().notifiers());
+    let hanging = hanging.ok_or(ErrorCode::TransactionCoordinatorFenced)?;
+    let abort = server.cluster().act(|actions| server.node().abort_hanging(hanging, server.clock(), actions));
     let is_aborted = abort.await.map_err(|rejection| replica_error_code(&rejection))?;
     is_aborted.then_some(()).ok_or(ErrorCode::TransactionCoordinatorFenced)
 }

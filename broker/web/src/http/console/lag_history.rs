@@ -72,7 +72,7 @@ pub(super) async fn record(mut port: Port) {
         }
         if let Ok(server) = port.server()
             && now_ms > 0
-            && let Ok(samples) = lag_samples::measure(server.cluster(), now_ms + pause_ms).await
+            && let Ok(samples) = lag_samples::measure(server, now_ms + pause_ms).await
         {
             server.telemetry().add_lags(samples);
         }

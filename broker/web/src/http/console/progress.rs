@@ -96,7 +96,7 @@ pub(super) async fn measure(caller: &Caller, all: &[&GroupOffset]) -> Vec<Option
         partition: progress.partition,
         committed: progress.offset,
     });
-    let in_logs = lag::measure(caller.server.cluster(), reported.collect()).await;
+    let in_logs = lag::measure(&caller.server, reported.collect()).await;
 
     let lags = all.iter().zip(in_logs).map(|(progress, in_log)| match progress.lag {
         LagSource::Log => in_log,

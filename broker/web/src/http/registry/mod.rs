@@ -20,6 +20,7 @@ use highwater_common::json::api::NumberedError;
 use highwater_common::json::sorted;
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, RegistryError, SubjectName, Version, context_name};
+use highwater_features::mirror::Mirrors;
 use highwater_features::registry::Reader;
 use highwater_features::registry::write::Writer;
 use highwater_protocol::error_code::ErrorCode;
@@ -53,6 +54,8 @@ enum CallError {
 /// A request to the schema registry, from an authenticated caller.
 struct Call {
     writer: Writer,
+    /// The mirrors, at whose sources an unknown schema is looked up.
+    mirrors: Arc<Mirrors>,
     /// The context that the path names, or the default.
     context: String,
     query: Query,
@@ -156,6 +159,7 @@ async fn answer(port: &Port, request: Request) -> CallResult {
     let query = Query::of(&head)?;
     let format = query.get("format").unwrap_or_default().to_lowercase();
     let call = Call {
+        mirrors: Arc::clone(caller.server.mirrors()),
         memory: Arc::clone(&caller.memory),
         writer,
         context,

@@ -80,7 +80,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResul
     // The schema of an id never changes, but its holders and the highest id do.
     let is_fixed = matches!(part, IdAnswer::Object | IdAnswer::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
-    fetch_from_source(reader, &subject.context, SchemaId::Id(id)).await?;
+    fetch_from_source(&call.mirrors, reader, &subject.context, SchemaId::Id(id)).await?;
     let schema = if is_fixed {
         reader.known(|reader| schema_of_id(reader, &subject.context, id)).await?
     } else {
@@ -175,7 +175,7 @@ fn has_id(reader: &Reader, subject: &SubjectName, id: i32) -> bool {
 pub(super) async fn by_guid(mut call: Call, guid: &str) -> CallResult {
     let guid = SchemaId::Guid(parse_guid(guid)?);
     let own_context = call.context.clone();
-    fetch_from_source(&mut call.writer.reader, &own_context, guid).await?;
+    fetch_from_source(&call.mirrors, &mut call.writer.reader, &own_context, guid).await?;
     let found = call.writer.reader.known(|reader| {
         let (context, id, schema) = reader.schema(&own_context, guid)?;
         Ok((context.to_owned(), id, Arc::clone(&schema.definition)))
@@ -186,7 +186,7 @@ pub(super) async fn by_guid(mut call: Call, guid: &str) -> CallResult {
 
 pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> CallResult {
     let guid = parse_guid(guid)?;
-    fetch_from_source(&mut call.writer.reader, &call.context, SchemaId::Guid(guid)).await?;
+    fetch_from_source(&call.mirrors, &mut call.writer.reader, &call.context, SchemaId::Guid(guid)).await?;
     let ids = call.writer.reader.newest(|reader| {
         reader.schema("", SchemaId::Guid(guid))?;
         let registry = &reader.image.registry;

@@ -142,8 +142,7 @@ async fn submit_slowly(
     submission.timeout = submission.timeout.saturating_sub(waits_since.elapsed());
 
     submission.options.clock = server.clock();
-    let answer = server.cluster().act(|actions| submit(&context, submission, ready, actions));
-    answer
+    server.cluster().act(|actions| submit(&context, submission, ready, actions))
 }
 
 /// Prepares a batch and validates its schemas, as far as that is still to be done.
