@@ -110,9 +110,11 @@ impl std::error::Error for Error {
 /// For the archive: a stored batch that a consumer has to skip to get any further. Not a stable API.
 #[derive(Debug)]
 pub struct UnreadableBatch {
+    /// The partition number.
     pub partition: i32,
     /// The offsets of the batch, from the consumer's position on.
     pub offsets: Range<i64>,
+    /// Why the batch cannot be read.
     pub reason: String,
 }
 

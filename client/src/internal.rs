@@ -1,4 +1,4 @@
-//! Items for Highwater's own broker, command line and archive. They are not a stable API, and may change in any release.
+//! Items for Highwater's own broker, command line and archive. They may change in any release.
 //!
 //! This is the crate's only hidden module. Internal methods of public types are in the traits whose names end in `Ext`.
 //! Each trait stands beside the private state that it needs.

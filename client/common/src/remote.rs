@@ -82,8 +82,8 @@ impl Remote {
         leaders.sort_unstable();
         leaders.dedup();
         match topics {
-            [topic] => Self::ask(admin, leaders, Some(&[topic.name.as_str()]), false).await,
-            _ => Self::ask(admin, leaders, None, false).await,
+            [topic] => Self::ask(admin, leaders, Some(&[topic.name.as_str()]), RemoteDetail::Partitions).await,
+            _ => Self::ask(admin, leaders, None, RemoteDetail::Partitions).await,
         }
     }
 

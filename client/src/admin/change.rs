@@ -37,7 +37,7 @@ impl<'a> SettingChange<'a> {
     }
 
     /// Removes a setting, so that its default applies.
-    pub fn remove(name: &'a str) -> Self {
+    pub fn unset(name: &'a str) -> Self {
         Self { name, value: None }
     }
 }

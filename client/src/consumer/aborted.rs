@@ -17,6 +17,7 @@ pub struct AbortedTransactions {
 }
 
 impl AbortedTransactions {
+    /// Tracks the aborted transactions that a fetch response lists.
     pub fn new(mut ahead: Vec<AbortedTransaction>) -> Self {
         ahead.sort_unstable_by_key(|transaction| Reverse(transaction.first_offset));
         Self { ahead, producers: BTreeSet::new() }

@@ -138,7 +138,9 @@ async fn send(admin: &Admin, steps: &[&Step], dry_run: bool) -> Result<Vec<highw
             admin.grow_topics(&totals, mode).await?
         }
         Step::AlterSettings(ConfigResource::Topic(_), _) => {
-            let topics = each!(Step::AlterSettings(ConfigResource::Topic(topic), changes) => TopicConfigChanges { topic, changes });
+            let topics = each!(Step::AlterSettings(ConfigResource::Topic(topic), changes) => {
+                TopicConfigChanges { topic, changes }
+            });
             admin.alter_topic_configs(&topics, mode).await?
         }
         Step::AlterQuota(..) => {
