@@ -27,7 +27,7 @@ impl Admin {
         let mut groups = Vec::new();
         for partition in partitions {
             for listing in groups_of(&self.client, offsets_topic.leader_of(*partition)?).await? {
-                let is_here = partition_of(&listing.group, offsets_topic.partitions.len()) == Some(*partition);
+                let is_here = may_belong_to(&listing.group, *partition, offsets_topic.partitions.len());
                 if is_here && self.has_pending_offsets(&listing.group, &topics).await? {
                     groups.push(listing.group);
                 }
@@ -61,8 +61,25 @@ impl Admin {
     }
 }
 
-/// Returns the partition of the offsets topic that a group belongs to: by Java's hash code of its id, without the sign.
-fn partition_of(group: &str, partitions: usize) -> Option<i32> {
+/// Whether a group may belong to a partition of the offsets topic, which has `count` partitions.
+///
+/// Brokers divide Java's hash code of the group id by `count`. Of a negative hash code, Apache Kafka takes the absolute
+/// value, and Highwater clears the sign bit.
+fn may_belong_to(group: &str, partition: i32, count: usize) -> bool {
     let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
-    (hash & i32::MAX).checked_rem(i32::try_from(partitions).ok()?)
+    let Ok(count) = i32::try_from(count) else { return false };
+    let positive = [hash.checked_abs().unwrap_or(0), hash & i32::MAX];
+    positive.iter().any(|hash| hash.checked_rem(count) == Some(partition))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// On Apache Kafka, a transaction's groups were not found if their ids had a negative hash code.
+    #[test]
+    fn a_negative_hash_code_is_tried_in_both_ways() {
+        let partitions: Vec<i32> = (0..50).filter(|partition| may_belong_to("billing", *partition, 50)).collect();
+        assert_eq!(partitions, [9, 39]);
+    }
 }
