@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::response_errors;
 use crate::spec::{Field, Kind, Message, Struct, Versions};
 
 const BANNER: &str = "// Written by `cargo run -p highwater-codegen` from protocol/specs. Do not edit.\n\n";
@@ -136,12 +137,13 @@ fn structs(message: &Message, prelude: &str) -> String {
 pub fn message(message: &Message) -> String {
     let mut text = structs(message, "crate::message::prelude");
     let name = &message.name;
+    let errors = response_errors::method(message);
     text += &format!(
         "impl Message for {name} {{\nconst KEY: ApiKey = ApiKey::{};\n\
          fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {{\n\
          version_is_known(Self::KEY, version).map_err(DecodeError::from)?;\nSelf::read(reader, version)\n}}\n\
          fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {{\n\
-         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;\nself.write(writer, version)\n}}\n\
+         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;\nself.write(writer, version)\n}}\n{errors}\
          #[cfg(any(test, feature = \"testing\"))]\n\
          fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {{ Self::draw(chance, version) }}\n}}\n",
         name.trim_end_matches("Request").trim_end_matches("Response")

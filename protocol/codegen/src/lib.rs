@@ -5,6 +5,7 @@
 //! them with the specs.
 
 pub mod emit;
+mod response_errors;
 pub mod spec;
 
 use std::collections::BTreeMap;
