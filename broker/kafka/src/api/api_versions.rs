@@ -32,6 +32,13 @@ pub(super) fn response(
         }
         context.server.telemetry().metrics().record_client_software(name, version);
     }
+    // A delegated connection names the node's own library, not that of the HTTP caller.
+    if !context.client.is_delegated
+        && let Some(client) = &context.active_client
+        && let Some(software) = software(request)
+    {
+        client.set_software(&software);
+    }
     if let Some(code) = wrong_node(context, request) {
         return context.encode(&failed(code), Vec::new());
     }
@@ -45,6 +52,13 @@ pub(super) fn response(
         ..ApiVersionsResponse::default()
     };
     context.encode(&body, Vec::new())
+}
+
+/// Returns the name and version of the client's library, if the request has valid ones.
+pub(super) fn software(request: &ApiVersionsRequest) -> Option<String> {
+    let name = &request.client_software_name;
+    let version = &request.client_software_version;
+    (is_software(name) && is_software(version)).then(|| format!("{name} {version}"))
 }
 
 fn finalized_feature(name: &str, level: i16) -> FinalizedFeatureKey {

@@ -37,6 +37,7 @@ use highwater_services::security::Session;
 use self::limits::{DECODED_MEMORY_FACTOR, LEAST_DECODED_BYTES};
 use self::request::mute::Mute;
 use self::request::response::Response;
+use self::request::tracking::{Greeting, TrackedClient};
 use self::request::{Answer, RequestContext};
 pub use self::routes::served_keys;
 use crate::api::request::remote_client::RemoteClient;
@@ -56,6 +57,7 @@ pub(crate) fn handle(
     client: RemoteClient,
     session: &Arc<Session>,
     mute: &Arc<Mute>,
+    tracked: &mut TrackedClient,
     frame: BytesMut,
     actions: &mut Actions,
 ) -> Result<Answer, RequestError> {
@@ -66,7 +68,7 @@ pub(crate) fn handle(
         reader.limit_allocations(affordable_bytes.max(LEAST_DECODED_BYTES));
     }
 
-    route(server, client, session, mute, reader, actions).map_err(|error| match error {
+    route(server, client, session, mute, tracked, reader, actions).map_err(|error| match error {
         DecodeError::OverBudget(limit) if limit < wanted_bytes => memory::refuse(wanted_bytes).into(),
         error => error.into(),
     })
@@ -77,6 +79,7 @@ fn route(
     client: RemoteClient,
     session: &Arc<Session>,
     mute: &Arc<Mute>,
+    tracked: &mut TrackedClient,
     mut reader: Reader,
     actions: &mut Actions,
 ) -> Result<Answer, DecodeError> {
@@ -86,8 +89,12 @@ fn route(
     };
     let key = route.key;
     server.telemetry().metrics().count_request(key);
+    let active_client = tracked.entry(server, client, session, header.client_id.as_deref().unwrap_or_default());
+    if let Some(active_client) = &active_client {
+        server.telemetry().metrics().activity.count_request(active_client);
+    }
 
-    let context = RequestContext::new(server, client, session, mute, route, header);
+    let context = RequestContext::new(server, client, session, mute, active_client, route, header);
     if server.node().is_second_cluster() && context.client_id.as_deref() != Some(HEALTH_CLIENT_ID) {
         // The client tries its other bootstrap addresses.
         return Ok(Answer::Reconnect);
@@ -105,23 +112,25 @@ fn route(
     Ok(context.charge_time(answer, started.elapsed()))
 }
 
-/// Answers ApiVersions to a client that has not logged in yet.
+/// Answers ApiVersions to a client that has not logged in yet. Also returns what the client says about itself.
 pub(crate) fn list_versions(
     server: &Arc<Server>,
     client: RemoteClient,
     header: RequestHeader,
     mut reader: Reader,
-) -> Result<Response, DecodeError> {
+) -> Result<(Response, Option<Greeting>), DecodeError> {
     let route = routes::find(ApiKey::ApiVersions).expect("it is served");
     let session = Arc::new(Session::anonymous(client.address.ip()));
-    let context = RequestContext::new(server, client, &session, &Arc::default(), route, header);
+    let context = RequestContext::new(server, client, &session, &Arc::default(), None, route, header);
     server.telemetry().metrics().count_request(ApiKey::ApiVersions);
     let (low, high) = ApiKey::ApiVersions.versions();
     if !(low..=high).contains(&context.version) {
-        return Ok(api_versions::unsupported(&context));
+        return Ok((api_versions::unsupported(&context), None));
     }
     let request = ApiVersionsRequest::decode(&mut reader, context.version)?;
-    Ok(api_versions::response(&context, &request, served_keys()))
+    let client_id = context.client_id.clone().unwrap_or_default();
+    let greeting = api_versions::software(&request).map(|software| Greeting { client_id, software });
+    Ok((api_versions::response(&context, &request, served_keys()), greeting))
 }
 
 /// Handles an unsupported version. For ApiVersions the response lists the supported ones; for any other key the

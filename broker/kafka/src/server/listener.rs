@@ -195,7 +195,10 @@ fn time_to_wait(server: &Server, address: IpAddr) -> Result<Duration, Connection
     }
 
     let wait = server.limits().charge(meter, rate, 1.0);
-    server.telemetry().metrics().count_throttled(QuotaKey::ConnectionCreationRate, wait);
+    let metrics = server.telemetry().metrics();
+    // Only the address of the client is known so far.
+    let client = (!wait.is_zero()).then(|| metrics.activity.client("", "", address));
+    metrics.count_throttled(client.as_deref(), QuotaKey::ConnectionCreationRate, wait);
     Ok(wait)
 }
 

@@ -31,6 +31,7 @@ use super::transport::Transport;
 use crate::api;
 use crate::api::request::remote_client::RemoteClient;
 use crate::api::request::response::Response;
+use crate::api::request::tracking::Greeting;
 
 /// Bounds the memory that unknown clients can fill with large tokens.
 static LARGE_TOKEN_PERMITS: Semaphore = Semaphore::const_new(LARGE_TOKENS);
@@ -130,6 +131,7 @@ pub(super) async fn log_in(
     settings: &LoginSettings,
 ) -> Result<Session, HandshakeError> {
     let mut knows_versions = false;
+    let mut greeting: Option<Greeting> = None;
     let mut started: Option<StartedLogin> = None;
     for _ in 0..LOGIN_REQUESTS {
         let has_token = started.as_ref().is_some_and(|started| started.mechanism == SaslMechanism::OauthBearer);
@@ -137,7 +139,7 @@ pub(super) async fn log_in(
         let (frame, _permit) = read_frame(stream, limit).await?;
         let reply = match started {
             Some(started) => started.next(server, client, settings, frame).await,
-            None => first_request(server, client, settings, frame, &mut knows_versions),
+            None => first_request(server, client, settings, frame, &mut knows_versions, &mut greeting),
         };
         match reply {
             Ok(Reply::Next(response, next)) => {
@@ -146,6 +148,9 @@ pub(super) async fn log_in(
             }
             Ok(Reply::Done(response, session)) => {
                 report_success(server, client, &session);
+                if let Some(greeting) = &greeting {
+                    greeting.record(server, client, &session);
+                }
                 write(stream, response).await?;
                 return Ok(session);
             }
@@ -202,6 +207,7 @@ fn first_request(
     settings: &LoginSettings,
     frame: BytesMut,
     knows_versions: &mut bool,
+    greeting: &mut Option<Greeting>,
 ) -> Result<Reply, FailedLogin> {
     let mut reader = Reader::new(frame);
     let header = RequestHeader::decode(&mut reader)?;
@@ -210,7 +216,9 @@ fn first_request(
         Some(ApiKey::ApiVersions) if !*knows_versions => {
             let (low, high) = ApiKey::ApiVersions.versions();
             *knows_versions = (low..=high).contains(&header.version);
-            Ok(Reply::Next(api::list_versions(server, client, header, reader)?, None))
+            let (response, received) = api::list_versions(server, client, header, reader)?;
+            *greeting = received;
+            Ok(Reply::Next(response, None))
         }
         Some(ApiKey::SaslHandshake) => StartedLogin::start(settings, &header, reader),
         _ => Err(LoginError::OutOfTurn(header.key).into()),

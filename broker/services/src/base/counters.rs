@@ -11,6 +11,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_storage::compaction::CompactionResult;
 use parking_lot::Mutex;
 
+use super::activity::{ActiveClient, Activity};
 use super::disk_load::DiskLoad;
 use super::limits::{CLIENT_SOFTWARES, STUCK_FLUSH};
 use super::page::Page;
@@ -53,6 +54,7 @@ pub struct Metrics {
     /// Records in Produce requests that reached their replica.
     pub records_in: AtomicU64,
     pub traffic: Traffic,
+    pub activity: Activity,
     pub disk_load: DiskLoad,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
@@ -129,6 +131,7 @@ impl Metrics {
             bytes_out: AtomicU64::new(0),
             records_in: AtomicU64::new(0),
             traffic: Traffic::default(),
+            activity: Activity::default(),
             disk_load: DiskLoad::default(),
             cold_reads: AtomicU64::new(0),
             scrubbed_bytes: AtomicU64::new(0),
@@ -205,7 +208,11 @@ impl Metrics {
         *self.logins.lock().entry((mechanism, outcome)).or_default() += 1;
     }
 
-    pub fn count_throttled(&self, quota: QuotaKey, time: Duration) {
+    /// Counts a pause that a quota imposes. `client` is `None` for the node's own connections.
+    pub fn count_throttled(&self, client: Option<&ActiveClient>, quota: QuotaKey, time: Duration) {
+        if let Some(client) = client {
+            self.activity.count_throttled(client, quota.name(), time);
+        }
         *self.throttled.lock().entry(quota.name()).or_default() += time;
     }
 
@@ -221,6 +228,7 @@ impl Metrics {
         self.write_totals(page);
         self.write_clients(page);
         self.write_requests(page);
+        self.activity.write(page);
     }
 
     fn write_totals(&self, page: &mut Page) {

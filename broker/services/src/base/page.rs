@@ -36,3 +36,8 @@ impl Page {
         self.sample(name, "", value);
     }
 }
+
+/// Escapes a text for use as the value of a label.
+pub fn escape_label(text: &str) -> String {
+    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+}

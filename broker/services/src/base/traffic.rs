@@ -27,10 +27,11 @@ pub enum Direction {
     Out,
 }
 
-/// A number of records and their size in bytes.
+/// A number of records of one partition, and their size in bytes.
 #[derive(Clone, Copy, Default)]
 pub struct Volume {
     pub topic_id: Uuid,
+    pub partition: i32,
     pub bytes: u64,
     pub records: u64,
 }

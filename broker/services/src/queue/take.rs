@@ -113,10 +113,15 @@ impl Queue {
     }
 
     fn count_traffic(&self, taken: &Taken) {
-        let volume =
-            Volume { topic_id: self.id.topic_id, bytes: taken.records.len() as u64, records: taken.count() as u64 };
+        let volume = Volume {
+            topic_id: self.id.topic_id,
+            partition: self.id.partition,
+            bytes: taken.records.len() as u64,
+            records: taken.count() as u64,
+        };
         let services = &self.queues.services;
         services.metrics.traffic.count(&services.node, Direction::Out, volume);
+        services.metrics.activity.count_partition_traffic(Direction::Out, volume);
     }
 
     /// Returns the offsets that taking `max_records` records would read. Locks nothing.

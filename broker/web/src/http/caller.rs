@@ -15,6 +15,8 @@ use highwater_kafka::server::delegated::{Delegate, Delegation};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::ResponseError;
+use highwater_services::base::activity::ActiveClient;
 use highwater_services::config::HttpOpen;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
@@ -212,6 +214,12 @@ impl Caller {
         Ok(delegate.client(self.port.peers.clone(), caller, CLIENT_ID).await?)
     }
 
+    /// Returns the entry under which `highwater top` shows the caller. What goes through [`Self::client`] is counted
+    /// there already.
+    pub(super) fn active_client(&self) -> Arc<ActiveClient> {
+        self.server.telemetry().metrics().activity.client(self.name(), CLIENT_ID, self.address.ip())
+    }
+
     /// Returns a decoder for these schemas, looked up with the caller's permissions. Any error is temporary.
     pub(super) async fn decoder(&self, ids: SchemaIds) -> Result<Decoder, HttpError> {
         Ok(Decoder::new(self.server.schema_sources(), &self.session, CLIENT_ID, ids).await?)
@@ -237,6 +245,12 @@ impl Caller {
             resource,
         );
         checked.map_err(|code| {
+            let topic = if let Resource::Topic(name) = resource { name } else { "" };
+            let errors = [ResponseError { code: code.number(), topic, ..ResponseError::default() }];
+            let client = self.active_client();
+            let activity = &server.telemetry().metrics().activity;
+            activity.count_request(&client);
+            activity.count_errors(Some(&*client), key, &errors, &server.image());
             HttpError::new(code, explain_denial(self.name(), operation, resource.kind(), resource.name()))
         })
     }

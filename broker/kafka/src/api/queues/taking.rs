@@ -9,6 +9,7 @@ use highwater_core::queue::{Holder, Limits, Origin, QueueError};
 use highwater_node::FetchWaiter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::PartitionId;
+use highwater_services::base::traffic::Direction;
 use highwater_services::queue::limits::QUEUE_LOOKS;
 use highwater_services::queue::{Found, News, Queue, ShareSession, Taken, Watch};
 use tokio::time::Instant;
@@ -135,6 +136,7 @@ impl Taking<'_> {
                     left.max_bytes = left.max_bytes.saturating_sub(taken.records.len());
                     left.has_others = true;
                     bytes += taken.records.len();
+                    self.count_traffic(partition, &taken);
                     takings.is_isolated = taken.is_isolated;
                     takings.partitions.push((partition, Ok(taken)));
                 }
@@ -146,6 +148,14 @@ impl Taking<'_> {
         context.count_response(bytes);
         takings.throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, bytes as f64);
         Ok(takings)
+    }
+
+    /// Counts records as read by the client. The queue has counted them for their topic and partition.
+    fn count_traffic(&self, (topic_id, _): PartitionId, taken: &Taken) {
+        if let Some(client) = &self.context.active_client {
+            let activity = &self.context.server.telemetry().metrics().activity;
+            activity.count_client_traffic(client, Direction::Out, topic_id, taken.records.len() as u64);
+        }
     }
 
     /// Returns the partitions that may have records or an error, skipping those that the group's watch knows to be

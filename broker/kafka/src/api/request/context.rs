@@ -18,11 +18,13 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{LENGTH_BYTES, RequestHeader, concatenated, response};
 use highwater_protocol::ids::Offset;
-use highwater_protocol::message::Message;
+use highwater_protocol::message::{Message, ResponseError};
 use highwater_protocol::wire::Chunk;
+use highwater_services::base::activity::ActiveClient;
 use highwater_services::base::broad_requests::SharedRequest;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::{CallerId, Permit};
+use highwater_services::base::traffic::{Direction, Volume};
 use highwater_services::config::listeners::other_name;
 use highwater_services::security::Session;
 use highwater_services::security::access::Requester;
@@ -68,6 +70,8 @@ pub(crate) struct RequestParts {
     pub(crate) session: Arc<Session>,
     /// Pauses reading from the client's connection, to enforce quotas.
     pub(super) mute: Arc<Mute>,
+    /// The entry under which the request is counted. The node's own requests, and those before a login, have none.
+    pub(crate) active_client: Option<Arc<ActiveClient>>,
     pub(super) key: ApiKey,
     /// The permissions that the handler may check, as its route declares them.
     pub(super) needs: Needs,
@@ -94,6 +98,7 @@ impl RequestContext {
         client: RemoteClient,
         session: &Arc<Session>,
         mute: &Arc<Mute>,
+        active_client: Option<Arc<ActiveClient>>,
         route: &ApiRoute,
         RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
     ) -> Self {
@@ -112,6 +117,7 @@ impl RequestContext {
             client,
             session,
             mute,
+            active_client,
             key: route.key,
             needs: route.needs,
             is_limited,
@@ -141,6 +147,24 @@ impl RequestContext {
         let connection = Arc::downgrade(&self.mute);
         let client = || ClientDigest::of(self.client_id.as_deref().unwrap_or_default(), &self.client_host());
         first_fetches.note(connection, offset, client);
+    }
+
+    /// Counts records that the client has written or read, for their topic, their partition and the client.
+    pub(crate) fn count_traffic(&self, direction: Direction, volume: Volume) {
+        let metrics = self.server.telemetry().metrics();
+        metrics.traffic.count(self.server.node(), direction, volume);
+        if let Some(client) = &self.active_client {
+            metrics.activity.count_client_traffic(client, direction, volume.topic_id, volume.bytes);
+        }
+        metrics.activity.count_partition_traffic(direction, volume);
+    }
+
+    /// Counts the errors of this request. Encoding a response does that, so only a request without one needs this call.
+    pub(crate) fn count_errors(&self, errors: &[ResponseError<'_>]) {
+        if !errors.is_empty() {
+            let activity = &self.server.telemetry().metrics().activity;
+            activity.count_errors(self.active_client.as_deref(), self.key, errors, &self.server.image());
+        }
     }
 
     /// Returns the identity under which the client gets its fair share of work on a topic.
@@ -334,6 +358,7 @@ impl RequestContext {
     /// if that version cannot represent the body.
     pub(crate) fn encode_version<M: Message>(&self, body: &M, version: i16, slices: Vec<Slice>) -> Response {
         self.rights_checked.check(self.key, self.needs);
+        self.count_errors(&body.errors());
         let chunks = response(self.correlation_id, body, version)
             .unwrap_or_else(|error| panic!("a response to {} does not encode: {error}", M::KEY.name()));
         Response { chunks, slices, memory: self.response_memory.lock().take().map(Box::new) }

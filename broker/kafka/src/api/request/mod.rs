@@ -13,5 +13,6 @@ pub(crate) mod rights;
 pub(crate) mod route;
 pub(crate) mod throttling;
 pub(crate) mod timeouts;
+pub(crate) mod tracking;
 
 pub(crate) use self::context::{Answer, RequestContext};

@@ -84,7 +84,7 @@ impl RequestContext {
         }
         let wait = wait.min(longest_mute(key));
         self.mute.extend(wait);
-        self.server.telemetry().metrics().count_throttled(key, wait);
+        self.server.telemetry().metrics().count_throttled(self.active_client.as_deref(), key, wait);
         milliseconds(wait)
     }
 

@@ -43,6 +43,7 @@ use crate::api::request::mute::Mute;
 use crate::api::request::remote_client::RemoteClient;
 use crate::api::request::response::Response;
 use crate::api::request::throttling::longest_mute;
+use crate::api::request::tracking::TrackedClient;
 use crate::api::{self, RequestError};
 
 /// The requests that return records.
@@ -105,6 +106,7 @@ struct Connection {
     /// The re-authentication in progress, if there is one.
     login: Option<StartedLogin>,
     mute: Arc<Mute>,
+    tracked: TrackedClient,
     /// Whether any request has arrived.
     has_asked: bool,
     /// Whether a produce request has arrived.
@@ -164,6 +166,7 @@ pub(crate) async fn serve(
         _counted: counted,
         login: None,
         mute: Arc::default(),
+        tracked: TrackedClient::default(),
         has_asked: false,
         has_produced: false,
         server,
@@ -346,7 +349,8 @@ impl Connection {
             return false;
         }
         self.mute.extend(wait);
-        server.telemetry().metrics().count_throttled(key, wait);
+        let entry = TrackedClient::default().entry(server, self.client, &self.session, client_id);
+        server.telemetry().metrics().count_throttled(entry.as_deref(), key, wait);
         true
     }
 
@@ -365,7 +369,15 @@ impl Connection {
             // Java's client asks no other node while it has a connection to this one.
             Answer::Reconnect
         } else {
-            api::handle(&self.server, self.client, &self.session, &self.mute, frame, &mut self.actions)?
+            api::handle(
+                &self.server,
+                self.client,
+                &self.session,
+                &self.mute,
+                &mut self.tracked,
+                frame,
+                &mut self.actions,
+            )?
         };
         self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory });
         Ok(())

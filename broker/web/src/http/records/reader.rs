@@ -28,6 +28,7 @@ use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::memory::UNRESERVED_BYTES;
 use highwater_protocol::wire::Payload;
 use highwater_services::base::memory::{Reservation, reserve_within};
+use highwater_services::base::traffic::{Direction, Volume};
 use highwater_services::read;
 use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
@@ -448,6 +449,7 @@ impl RecordReader {
         // Only the leader downloads a block, however many nodes are asked to search.
         let slice = reads.find_local(&replica, from..below, HTTP_CHUNK_BYTES, self.isolation())?;
         let mut bytes = reads.bytes(&replica, &slice).ok()?;
+        self.count_local_read(partition, bytes.len());
         self.keep_to_quota(bytes.len()).await;
         let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok()).collect();
         Some(Chunk::new(batches, read::aborted_transactions(&slice.aborted), from.0, log.end))
@@ -509,6 +511,15 @@ impl RecordReader {
         read::isolation(self.reads_committed.into())
     }
 
+    /// Counts bytes that were read without a Fetch, so that `highwater top` shows them.
+    fn count_local_read(&self, partition: &TopicPartition, bytes: usize) {
+        let activity = &self.caller.server.telemetry().metrics().activity;
+        let volume =
+            Volume { topic_id: partition.topic.id, partition: partition.index, bytes: bytes as u64, records: 0 };
+        activity.count_client_traffic(&self.caller.active_client(), Direction::Out, volume.topic_id, volume.bytes);
+        activity.count_partition_traffic(Direction::Out, volume);
+    }
+
     async fn keep_to_quota(&self, bytes: usize) {
         let server = &self.caller.server;
         let key = QuotaKey::ConsumerByteRate;
@@ -517,7 +528,7 @@ impl RecordReader {
         if let Some((wait, _)) = charged
             && !wait.is_zero()
         {
-            server.telemetry().metrics().count_throttled(key, wait);
+            server.telemetry().metrics().count_throttled(Some(&*self.caller.active_client()), key, wait);
             sleep(wait).await;
         }
     }

@@ -132,7 +132,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let copied_bytes = result.fit_to_memory(context).await;
     let uncopied_bytes = result.bytes - copied_bytes;
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, result.bytes as f64);
-    result.count_traffic(server);
+    result.count_traffic(context);
 
     let answer_at = result.answer_at;
     let (results, slices) = result.into_payloads(context).await;

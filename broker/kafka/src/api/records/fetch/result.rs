@@ -165,13 +165,14 @@ impl FetchResult {
         self.partitions.iter().filter_map(|partition| partition.slice.as_ref())
     }
 
-    pub(super) fn count_traffic(&self, server: &Server) {
+    pub(super) fn count_traffic(&self, context: &RequestContext) {
         for PartitionSlice { partition, records, .. } in self.slices().filter(|slice| !slice.is_bridge()) {
             let bytes = records.length() as u64;
             let offsets = records.offsets();
             let records = offsets.end.0.abs_diff(offsets.start.0);
-            let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
-            server.telemetry().metrics().traffic.count(server.node(), Direction::Out, volume);
+            let key = partition.key();
+            let volume = Volume { topic_id: key.topic_id, partition: key.partition, bytes, records };
+            context.count_traffic(Direction::Out, volume);
         }
     }
 

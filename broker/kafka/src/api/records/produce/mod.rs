@@ -208,7 +208,7 @@ fn submit(
     let submitted = submitted.collect();
 
     if is_unanswered {
-        return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.server), submitted)));
+        return Answer::ErrorOnly(Box::pin(first_error(context.clone(), partitions, submitted)));
     }
     context.respond_later(answer(context.clone(), partitions, submitted, timeout, throttle_time_ms))
 }
@@ -229,7 +229,8 @@ fn submit_batch(server: &Server, options: &ProduceOptions, reserved: Reserved, a
     }
 
     let records = header.count.unsigned_abs().into();
-    let volume = Volume { topic_id: replica.key().topic_id, bytes: bytes.len() as u64, records };
+    let key = replica.key();
+    let volume = Volume { topic_id: key.topic_id, partition: key.partition, bytes: bytes.len() as u64, records };
     server.telemetry().metrics().records_in.fetch_add(records, Ordering::Relaxed);
 
     let request = Request::Produce {

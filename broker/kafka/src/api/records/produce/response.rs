@@ -1,18 +1,16 @@
 //! Waits for the replies of the replicas, and builds the response to a Produce.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
 use highwater_core::data::{self, Appended, BatchRejection};
-use highwater_features::server::Server;
 use highwater_node::{DiskReservation, Leader, ReplicaError, Reply, narrow_reply};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::ProduceResponse;
 use highwater_protocol::message::produce_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
+use highwater_protocol::message::{ProduceResponse, ResponseError};
 use highwater_services::base::by_topic::ByTopic;
 use highwater_services::base::traffic::{Direction, Volume};
 use tokio::time::Instant;
@@ -63,9 +61,7 @@ pub(super) async fn answer(
                 Ok(Submitted { reply, volume, _reservations }) => {
                     match deadline.wait(&context, (&name, topic_id, index), reply).await {
                         None => Err(not_yet_durable()),
-                        Some(reply) => {
-                            outcome(&context.server, reply, volume, || log_start(&context, &name, topic_id, index))
-                        }
+                        Some(reply) => outcome(&context, reply, volume, || log_start(&context, &name, topic_id, index)),
                     }
                 }
             };
@@ -99,16 +95,25 @@ pub(super) async fn answer(
 
 /// Waits for the batches of a produce request with `acks=0`, and returns the first error code, if any.
 pub(super) async fn first_error(
-    server: Arc<Server>,
+    context: RequestContext,
+    partitions: Partitions,
     batches: Vec<Result<Submitted, ProduceError>>,
 ) -> Option<ErrorCode> {
-    for batch in batches {
-        let written = match batch {
-            Err(error) => Err(error),
-            Ok(Submitted { reply, volume, _reservations }) => outcome(&server, reply.await, volume, || -1),
-        };
-        if let Err(error) = written {
-            return Some(error.code);
+    let mut batches = batches.into_iter();
+    for (name, topic_id, indexes) in partitions {
+        for ((index, _), batch) in indexes.into_iter().zip(&mut batches) {
+            let written = match batch {
+                Err(error) => Err(error),
+                Ok(Submitted { reply, volume, _reservations }) => {
+                    let reply = reply.await;
+                    outcome(&context, reply, volume, || -1)
+                }
+            };
+            if let Err(error) = written {
+                let code = error.code.number();
+                context.count_errors(&[ResponseError { code, topic: &name, topic_id, partition: Some(index) }]);
+                return Some(error.code);
+            }
         }
     }
     None
@@ -116,14 +121,14 @@ pub(super) async fn first_error(
 
 /// Interprets a replica's reply to a batch, and counts a written batch as traffic of its topic.
 fn outcome(
-    server: &Server,
+    context: &RequestContext,
     reply: Result<data::Reply, ReplicaError>,
     volume: Volume,
     log_start: impl Fn() -> i64,
 ) -> Result<Appended, ProduceError> {
     match reply.and_then(narrow_reply::<_, Result<Appended, BatchRejection>>) {
         Ok(Ok(appended)) => {
-            server.telemetry().metrics().traffic.count(server.node(), Direction::In, volume);
+            context.count_traffic(Direction::In, volume);
             Ok(appended)
         }
         Ok(Err(rejection)) => Err(ProduceError::from_machine(rejection, log_start)),

@@ -1,0 +1,3 @@
+message DescribeActivityRequest key=32022 request versions=0-0 flexible=0+
+  topic string 0+ nullable=0+ default=null
+  user string 0+ nullable=0+ default=null
