@@ -145,6 +145,7 @@ impl GroupMachine {
     /// Deletes a group that has no offsets. A classic group is removed from memory at once, and a consumer group only
     /// when its tombstones are folded.
     pub(super) fn delete_group(&mut self, id: &str, out: &mut Decision) {
+        self.soft.rebalances.forget(id);
         match self.groups.get(id) {
             Some(Group::Consumer(group, _)) => out.changes.extend(group.tombstones()),
             Some(Group::Share(_)) => unreachable!("a share group has no offsets, and never expires"),

@@ -8,6 +8,7 @@ use highwater_protocol::message::{
     ConsumerGroupHeartbeatResponse, HeartbeatRequest, LeaveGroupRequest, LeaveGroupResponse, OffsetCommitRequest,
     SyncGroupRequest,
 };
+use highwater_protocol::rebalance::CauseKind;
 
 use super::classic::{self, ClassicGroup, Join, reject_join, reject_sync};
 use super::consumer::{
@@ -39,8 +40,14 @@ impl GroupMachine {
             Some(Group::Classic(group)) => group.join(join, token, context(at), out),
             Some(Group::Consumer(group, soft)) if !group.is_empty() => {
                 match consumer::join(group, soft, &join, context(at), &mut out.changes) {
-                    Ok(JoinOutcome::Answered(response)) => out.reply(token, Reply::Join(response)),
+                    Ok(JoinOutcome::Answered(response)) => {
+                        if !out.changes.is_empty() {
+                            out.causes.extend(group.cause_of_join(&response.member_id, &join));
+                        }
+                        out.reply(token, Reply::Join(response));
+                    }
                     Ok(JoinOutcome::Downgrades { replaced, member, response }) => {
+                        out.causes.push(join.cause(&response.member_id, CauseKind::Rejoined));
                         out.reply(token, Reply::Join(response.clone()));
                         let returning =
                             Some(ReturningMember { replaces: &replaced, id: &response.member_id, member: &member });
@@ -68,6 +75,7 @@ impl GroupMachine {
             }
         }
         self.schedule(&id);
+        self.trace(&id, at.wall, out);
     }
 
     pub(super) fn sync(&mut self, request: SyncGroupRequest, token: Token, at: &LeaderContext<'_>, out: &mut Decision) {
@@ -81,6 +89,7 @@ impl GroupMachine {
             },
         }
         self.schedule(&id);
+        self.trace(&id, at.wall, out);
     }
 
     pub(super) fn heartbeat(&mut self, request: &HeartbeatRequest, at: &LeaderContext<'_>) -> ErrorCode {
@@ -110,11 +119,12 @@ impl GroupMachine {
         for member in &request.members {
             let code = match self.groups.get_mut(&request.group_id) {
                 None | Some(Group::Share(_)) => ErrorCode::UnknownMemberId,
-                Some(Group::Classic(group)) => {
-                    group.leave(&member.member_id, member.group_instance_id.as_deref(), context(at), out)
-                }
+                Some(Group::Classic(group)) => group.leave(member, context(at), out),
                 Some(Group::Consumer(group, _)) => match consumer::find_leaving_member(group, member) {
                     Ok(id) => {
+                        if !leaving.contains(&id) {
+                            out.causes.extend(group.cause(&id, CauseKind::Left, member.reason.as_deref()));
+                        }
                         leaving.insert(id);
                         ErrorCode::None
                     }
@@ -132,6 +142,7 @@ impl GroupMachine {
             self.remove_consumers(&request.group_id, &leaving, at, out);
         }
         self.schedule(&request.group_id);
+        self.trace(&request.group_id, at.wall, out);
         LeaveGroupResponse { members, ..LeaveGroupResponse::default() }
     }
 
@@ -154,6 +165,10 @@ impl GroupMachine {
             self.schedule_member(id, &heartbeat.request.member_id);
         } else {
             self.schedule(id);
+            let member = answer.as_ref().ok().and_then(|response| response.member_id.as_deref());
+            let group = self.groups.get(id).and_then(Group::as_consumer);
+            out.causes.extend(member.and_then(|member| heartbeat.cause(member, group)));
+            self.trace(id, at.wall, out);
         }
         answer.unwrap_or_else(consumer::rejection_response)
     }
@@ -280,6 +295,9 @@ impl GroupMachine {
             Some(Group::Classic(group)) => group.expire(context(at), out),
             Some(Group::Consumer(group, soft)) => {
                 let expired = soft.expired_members(group, at.now);
+                for member in &expired {
+                    out.causes.extend(group.cause(member, soft.timeout_of(member, at.now), None));
+                }
                 if !expired.is_empty() {
                     self.remove_consumers(id, &expired, at, out);
                 } else if soft.match_regexes_at.is_some_and(|due| due <= at.now) {
@@ -288,5 +306,6 @@ impl GroupMachine {
             }
         }
         self.schedule(id);
+        self.trace(id, at.wall, out);
     }
 }

@@ -29,11 +29,13 @@ mod offsets;
 mod partition_counts;
 mod partitioning;
 mod pending_offsets;
+mod rebalances;
 mod record_memory;
 mod records;
 mod report;
 pub mod requests;
 mod share;
+mod trace;
 mod transactional;
 mod uncommitted;
 
@@ -42,6 +44,7 @@ use std::sync::Arc;
 
 use highwater_protocol::coordinator_record::GroupMetadataValue;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
+use highwater_protocol::message::describe_rebalances_response::DescribedCause;
 use highwater_protocol::message::{HeartbeatResponse, OffsetCommitResponse};
 use highwater_protocol::records::marker::TransactionMarker;
 use prost::Message;
@@ -57,11 +60,14 @@ use self::offsets::Offsets;
 use self::partition_counts::PartitionCounts;
 pub use self::partitioning::partition_of;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
+use self::rebalances::Histories;
+pub use self::rebalances::{NoticeCursor, RebalanceCounts, RebalanceNotice, RebalanceStep};
 use self::records::DecodedRecord;
 pub use self::report::{GroupSummary, LastUse};
 pub use self::requests::{GroupReport, Reply, ReportedFailures, ReportedOffset, ReportedQueue, Request};
 pub use self::share::ShareHeartbeat;
 use self::share::{ShareGroup, ShareSoftState, StoredQueues, Sweeps};
+use self::trace::PendingTrace;
 pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 pub use self::uncommitted::{ClientDigest, UncommittedPartition};
@@ -93,6 +99,8 @@ struct Decision {
     replies: Vec<(Token, Reply)>,
     /// The queues that the changes reset or delete.
     replaced: Vec<QueueId>,
+    /// Why the group rebalances. [`GroupMachine::trace`] moves the causes to the group's history.
+    causes: Vec<DescribedCause>,
 }
 
 impl Decision {
@@ -182,6 +190,9 @@ struct GroupSoftState {
     sweeps: Sweeps,
     /// When to next remind partition leaders of dead letters that they have not written yet.
     next_reminder: Option<Monotonic>,
+    rebalances: Histories,
+    /// What to add to `rebalances` when the entry of the current decision is folded.
+    pending_trace: Option<PendingTrace>,
 }
 
 impl Machine for GroupMachine {
@@ -194,6 +205,7 @@ impl Machine for GroupMachine {
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let mut decision = Decision::default();
         self.soft.type_change = None;
+        self.soft.pending_trace = None;
         match request {
             Request::Join(join) => self.join(join, token, at, &mut decision),
             Request::Sync(request) => {
@@ -276,6 +288,9 @@ impl Machine for GroupMachine {
                 decision.reply(token, Reply::FetchOffsets(response));
             }
             Request::Describe(group) => decision.reply(token, Reply::Describe(self.describe(group))),
+            Request::DescribeRebalances(group) => {
+                decision.reply(token, Reply::DescribeRebalances(self.describe_rebalances(&group, at.wall)));
+            }
             Request::List(request) => decision.reply(token, Reply::List(self.list(&request))),
             Request::Delete(group) => {
                 let code = self.delete(&group, at, &mut decision);
@@ -316,6 +331,7 @@ impl Machine for GroupMachine {
     fn expire(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         let mut decision = Decision::default();
         self.soft.type_change = None;
+        self.soft.pending_trace = None;
         if self.soft.next_reminder.is_some_and(|due| due <= at.now) {
             self.remind(at, out);
         }
@@ -351,6 +367,7 @@ impl Machine for GroupMachine {
 
     fn elected(&mut self, at: &LeaderContext<'_>, _: &mut Outcome<Reply>) {
         self.deposed();
+        self.soft.rebalances = Histories::new(at.epoch, at.wall);
         for (id, group) in &mut self.groups {
             match group {
                 Group::Consumer(group, soft) => {
@@ -434,6 +451,9 @@ impl Machine for GroupMachine {
 
         if let Some((id, change)) = self.soft.type_change.take() {
             self.finish_type_change(id, change);
+        }
+        if let Some(trace) = self.soft.pending_trace.take() {
+            self.finish_trace(trace);
         }
         Some(self.view())
     }

@@ -42,7 +42,8 @@ impl GroupMachine {
         let uncommitted = self.uncommitted_partitions(id, group, image);
         let offsets = self.offsets.report(id, image);
         let queues = self.report_queues(id, image, wall);
-        Some(GroupReport { id: id.to_owned(), members: group.member_count(), offsets, uncommitted, queues })
+        let rebalances = self.soft.rebalances.counts(id, wall);
+        Some(GroupReport { id: id.to_owned(), members: group.member_count(), offsets, uncommitted, queues, rebalances })
     }
 
     fn last_use(&self, id: &str, group: &Group) -> LastUse {

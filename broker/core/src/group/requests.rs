@@ -13,10 +13,10 @@ use highwater_protocol::message::offset_fetch_response::OffsetFetchResponseGroup
 use highwater_protocol::message::share_group_describe_response::DescribedGroup as DescribedShareGroup;
 use highwater_protocol::message::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, ConsumerGroupHeartbeatResponse,
-    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, HeartbeatRequest, HeartbeatResponse,
-    JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest, OffsetCommitRequest,
-    OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, ShareGroupHeartbeatResponse, SyncGroupRequest,
-    SyncGroupResponse,
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, DescribeRebalancesResponse, HeartbeatRequest,
+    HeartbeatResponse, JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest,
+    OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, ShareGroupHeartbeatResponse,
+    SyncGroupRequest, SyncGroupResponse,
 };
 use uuid::Uuid;
 
@@ -99,6 +99,8 @@ declare_requests! {
         } -> OffsetFetchResponseGroup,
         /// DescribeGroups, for the group of this id.
         Describe(group: String) -> DescribedGroup,
+        /// DescribeRebalances, for the group of this id.
+        DescribeRebalances(group: String) -> DescribeRebalancesResponse,
         /// ListGroups.
         List(request: ListGroupsRequest) -> Vec<ListedGroup>,
         /// DeleteGroups, for the group of this id. Its offsets are deleted too.
@@ -158,6 +160,8 @@ declare_replies! {
         FetchOffsets(OffsetFetchResponseGroup),
         /// One group's part of a DescribeGroups response.
         Describe(DescribedGroup),
+        /// The response to a DescribeRebalances request.
+        DescribeRebalances(DescribeRebalancesResponse),
         /// This coordinator's groups, for a ListGroups response.
         List(Vec<ListedGroup>),
         /// One group's result in a DeleteGroups response.
@@ -207,6 +211,8 @@ pub struct GroupReport {
     pub uncommitted: Vec<super::UncommittedPartition>,
     /// The queues of a share group.
     pub queues: Vec<ReportedQueue>,
+    /// How often the group has rebalanced, or `None` if the coordinator knows of no rebalance.
+    pub rebalances: Option<super::RebalanceCounts>,
 }
 
 /// A share group's progress in one partition, as of the last time that the partition's leader saved the queue.

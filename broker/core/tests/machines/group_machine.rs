@@ -1,6 +1,7 @@
 //! The group machine, by transcripts. After each entry, a snapshot is saved and loaded, and must have the same state.
 
 mod mirror;
+mod rebalances;
 mod saves;
 mod share;
 
@@ -433,7 +434,7 @@ impl Script for TestGroup {
                 let member = |member_id: String| MemberIdentity {
                     member_id,
                     group_instance_id: group_instance_id.clone(),
-                    reason: None,
+                    reason: command.value("reason").map(str::to_owned),
                 };
                 let leaving = if command.has("nobody") { Vec::new() } else { list(Some(&member_id)) };
                 let members = leaving.into_iter().map(member).collect();
@@ -539,6 +540,15 @@ impl Script for TestGroup {
                 states_filter: list(command.value("state")),
                 types_filter: list(command.value("type")),
             })),
+            "rebalances" => {
+                let printed = self.decide(Request::DescribeRebalances(group));
+                printed.split_once("is committed: ").expect("an answer").1.to_owned()
+            }
+            // Runs the rest of the line as a command, and drops its output.
+            "quietly" => {
+                self.run(&Command::parse(&command.words.join(" ")));
+                String::new()
+            }
             "report" => self.report(),
             "delete" => self.decide(Request::Delete(group)),
             "delete-offset" => {
@@ -711,6 +721,7 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
         | Reply::DescribeOrigins(_)
         | Reply::ResetQueues(_)
         | Reply::DeleteQueues(_) => share::reply_text(reply, image),
+        Reply::DescribeRebalances(history) => rebalances::history_text(history),
         Reply::BackedUp(groups) => format!("{groups:?}"),
         Reply::Restored(restored) => format!("{restored:?}"),
         Reply::ClusterUpdated => "cluster updated".to_owned(),

@@ -1,12 +1,15 @@
 //! JoinGroup in a classic group: collecting members until they form the next generation.
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_rebalances_response::DescribedCause;
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::join_group_response::JoinGroupResponseMember;
 use highwater_protocol::message::{JoinGroupRequest, JoinGroupResponse};
+use highwater_protocol::rebalance::CauseKind;
 
 use super::{ClassicGroup, ClassicMember, ClassicState, RebalancePhase, reject_join, reject_sync};
 use crate::config::group::GroupConfig;
+use crate::group::rebalances::{Actor, topics_of};
 use crate::group::{Context, Decision, Reply};
 use crate::machine::Token;
 use crate::time::millis;
@@ -39,6 +42,20 @@ pub struct Join {
     pub new_member_id: String,
 }
 
+impl Join {
+    /// Returns the cause of a rebalance that this request of the member `id` starts or prolongs.
+    pub(in crate::group) fn cause(&self, id: &str, kind: CauseKind) -> DescribedCause {
+        let actor = Actor {
+            member_id: id,
+            instance_id: self.request.group_instance_id.as_deref(),
+            client_id: &self.client_id,
+            client_host: &self.client_host,
+            rebalance_timeout_ms: self.request.rebalance_timeout_ms,
+        };
+        actor.cause(kind, self.request.reason.as_deref())
+    }
+}
+
 /// Checks what does not depend on the group: the session timeout, and the size of the protocols.
 pub(in crate::group) fn check_join(request: &JoinGroupRequest, config: &GroupConfig) -> Result<(), ErrorCode> {
     let session = request.session_timeout_ms;
@@ -58,6 +75,7 @@ impl ClassicGroup {
         let id = join.request.member_id.clone();
         if !self.admits_member(&id, at.config.max_size) {
             if self.members.contains_key(&id) {
+                self.note_cause(&id, CauseKind::GroupFull, None, out);
                 self.remove_and_rebalance(&id, at, out);
             }
             return reject_join(&id, ErrorCode::GroupMaxSizeReached, token, out);
@@ -106,9 +124,20 @@ impl ClassicGroup {
                 out.reply(token, Reply::Join(response));
             }
             _ => {
+                self.note_rejoin(id, join, out);
                 self.update(id, join, token, out);
                 self.rebalance_or_complete(at, out);
             }
+        }
+    }
+
+    /// Notes why the member `id` joins again, unless it only takes part in a rebalance that is being prepared.
+    fn note_rejoin(&self, id: &str, join: &Join, out: &mut Decision) {
+        let Some(member) = self.members.get(id) else { return };
+        if self.has_consumers() && topics_of(&member.protocols) != topics_of(&join.request.protocols) {
+            out.causes.push(join.cause(id, CauseKind::SubscriptionChanged));
+        } else if self.state != ClassicState::PreparingRebalance {
+            out.causes.push(join.cause(id, CauseKind::Rejoined));
         }
     }
 
@@ -126,6 +155,7 @@ impl ClassicGroup {
         self.pending_members.remove(&id);
         self.leader.get_or_insert_with(|| id.clone());
 
+        out.causes.push(join.cause(&id, CauseKind::Joined));
         let mut member = ClassicMember::new(join);
         member.pending_join = Some(token);
         member.session_deadline = at.now.after_ms(NEW_MEMBER_TIMEOUT_MS);
@@ -177,6 +207,7 @@ impl ClassicGroup {
         }
 
         if self.state != ClassicState::Stable || self.selected_protocol() != former_protocol {
+            out.causes.push(join.cause(&new, CauseKind::Joined));
             return self.rebalance_or_complete(at, out);
         }
 
@@ -240,6 +271,10 @@ impl ClassicGroup {
     /// Forms the next generation from the members that have joined.
     pub(super) fn complete_join(&mut self, at: Context<'_>, out: &mut Decision) {
         self.phase_deadline = None;
+
+        for id in self.ids_where(|member| member.pending_join.is_none()) {
+            self.note_cause(&id, CauseKind::RebalanceTimeout, None, out);
+        }
 
         // Static members stay until their sessions end, even if they have not rejoined.
         for id in self.ids_where(|member| member.pending_join.is_none() && member.group_instance_id.is_none()) {

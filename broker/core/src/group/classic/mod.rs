@@ -12,12 +12,15 @@ use bytes::Bytes;
 use highwater_protocol::coordinator_record::GroupMetadataValue;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Monotonic, Timestamp};
+use highwater_protocol::message::leave_group_request::MemberIdentity;
 use highwater_protocol::message::{JoinGroupResponse, SyncGroupRequest, SyncGroupResponse};
+use highwater_protocol::rebalance::CauseKind;
 
 pub use self::join::Join;
 pub(super) use self::join::MEMBER_ID_REQUIRED_VERSION;
 pub(super) use self::join::check_join;
 pub(super) use self::member::ClassicMember;
+use super::rebalances::Actor;
 use super::{Context, Decision, Reply, embedded};
 use crate::machine::Token;
 use crate::record::Change;
@@ -320,10 +323,11 @@ impl ClassicGroup {
         }
     }
 
-    pub(super) fn leave(&mut self, id: &str, instance: Option<&str>, at: Context<'_>, out: &mut Decision) -> ErrorCode {
+    pub(super) fn leave(&mut self, member: &MemberIdentity, at: Context<'_>, out: &mut Decision) -> ErrorCode {
+        let instance = member.group_instance_id.as_deref();
         let id = match instance.and_then(|instance| self.static_members.get(instance)) {
-            Some(of_instance) if id.is_empty() => of_instance.clone(),
-            _ => id.to_owned(),
+            Some(of_instance) if member.member_id.is_empty() => of_instance.clone(),
+            _ => member.member_id.clone(),
         };
         if self.pending_members.remove(&id).is_some() {
             self.try_complete_join(at, out);
@@ -331,6 +335,7 @@ impl ClassicGroup {
         }
         match self.check_member(&id, instance) {
             Ok(()) => {
+                self.note_cause(&id, CauseKind::Left, member.reason.as_deref(), out);
                 self.remove_and_rebalance(&id, at, out);
                 ErrorCode::None
             }
@@ -387,6 +392,7 @@ impl ClassicGroup {
         }
 
         for id in self.ids_where(|member| member.deadline().is_some_and(|until| until <= at.now)) {
+            self.note_cause(&id, CauseKind::SessionTimeout, None, out);
             self.remove_and_rebalance(&id, at, out);
         }
 
@@ -408,6 +414,7 @@ impl ClassicGroup {
                 let absent = self.ids_where(|member| !member.has_synced);
                 if !absent.is_empty() {
                     for id in &absent {
+                        self.note_cause(id, CauseKind::RebalanceTimeout, None, out);
                         self.remove_member(id);
                     }
                     self.prepare_rebalance(at, out);
@@ -459,6 +466,19 @@ impl ClassicGroup {
         if let Some(member) = self.members.get_mut(id) {
             member.session_deadline = now.after_ms(member.session_ms());
         }
+    }
+
+    /// Notes that the member `id` starts or prolongs a rebalance, with the `reason` that its client has sent.
+    fn note_cause(&self, id: &str, kind: CauseKind, reason: Option<&str>, out: &mut Decision) {
+        let Some(member) = self.members.get(id) else { return };
+        let actor = Actor {
+            member_id: id,
+            instance_id: member.group_instance_id.as_deref(),
+            client_id: &member.client_id,
+            client_host: &member.client_host,
+            rebalance_timeout_ms: member.rebalance_timeout_ms,
+        };
+        out.causes.push(actor.cause(kind, reason));
     }
 
     /// Removes a member, and rebalances the group without it.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_heartbeat_request::TopicPartitions as OwnedPartitions;
 use highwater_protocol::message::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
+use highwater_protocol::message::describe_rebalances_response::DescribedCause;
 use highwater_protocol::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use highwater_protocol::rebalance::CauseKind;
 
 use super::member::{self, Member, MemberState, Owned, Partitions};
 use super::reconcile::{MemberGoal, reconcile};
@@ -43,6 +45,23 @@ impl ConsumerHeartbeat {
             Ok(()) => Ok(Self { request, client_id, client_host, new_member_id, viewer: None }),
             Err(message) => Err(rejection_response(GroupError::new(ErrorCode::InvalidRequest, message))),
         }
+    }
+
+    /// Returns what this accepted heartbeat of the member `id` changes that may start a rebalance, if anything. `group`
+    /// is the consumer group before the heartbeat.
+    pub(in crate::group) fn cause(&self, id: &str, group: Option<&ConsumerGroup>) -> Option<DescribedCause> {
+        if self.request.member_epoch < 0 {
+            return group?.cause(id, CauseKind::Left, None);
+        }
+
+        let known = group.and_then(|group| group.known_member(id, self.request.instance_id.as_deref()));
+        let Some(before) = known else {
+            return Some(self.applied_to(&Member::default()).actor(id).cause(CauseKind::Joined, None));
+        };
+        let member = self.applied_to(before);
+        let has_changed =
+            member.topics != before.topics || member.regex != before.regex || member.assignor != before.assignor;
+        has_changed.then(|| member.actor(id).cause(CauseKind::SubscriptionChanged, None))
     }
 
     /// Returns a copy of the member `before`, updated from this heartbeat. Fields that the request omits keep their

@@ -10,6 +10,7 @@
 //! revoke.
 
 mod assignors;
+mod causes;
 mod classic_member;
 mod commit;
 mod heartbeat;

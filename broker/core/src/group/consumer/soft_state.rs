@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::ids::Monotonic;
+use highwater_protocol::rebalance::CauseKind;
 use uuid::Uuid;
 
 use super::ConsumerGroup;
@@ -158,6 +159,14 @@ impl ConsumerSoftState {
             }
         }
         overdue
+    }
+
+    /// Returns which timeout the expired member `id` has exceeded.
+    pub(in crate::group) fn timeout_of(&self, id: &str, now: Monotonic) -> CauseKind {
+        match self.members.get(id).and_then(|deadlines| deadlines.session) {
+            Some(until) if until <= now => CauseKind::SessionTimeout,
+            _ => CauseKind::RebalanceTimeout,
+        }
     }
 
     fn member(&mut self, id: &str) -> &mut MemberDeadlines {

@@ -8,6 +8,7 @@ pub(super) mod describe_lags;
 pub(super) mod failed_records;
 pub mod lag;
 pub(super) mod offsets;
+pub(super) mod rebalances;
 mod resets;
 pub(super) mod share;
 pub(super) mod share_offsets;
