@@ -10,7 +10,7 @@ use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
-use super::{Event, current};
+use super::{Event, current, rebalances};
 
 /// Returns the `tracing` layer that records log lines as events of the node whose thread logs them, whatever
 /// `log.level` is.
@@ -18,10 +18,11 @@ pub fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
     EventLayer.with_filter(filter_fn(is_event).with_max_level_hint(LevelFilter::INFO))
 }
 
-/// Whether a log line comes from the node itself, rather than from a library or the audit log.
+/// Whether a log line comes from the node itself, rather than from a library or the audit log, and is not about a
+/// rebalance.
 fn is_event(line: &Metadata<'_>) -> bool {
     let is_own = line.target().starts_with("highwater") && !line.target().starts_with("highwater_client");
-    is_own && line.is_event() && *line.level() <= Level::INFO
+    is_own && line.target() != rebalances::TARGET && line.is_event() && *line.level() <= Level::INFO
 }
 
 struct EventLayer;

@@ -17,6 +17,12 @@ pub(super) const EVENTS_OF_A_KIND: usize = 500;
 pub(super) const EVENTS_OF_A_HOST: usize = 200;
 /// Most warnings with the same message about one host in one period.
 pub(super) const WARNINGS_OF_A_HOST: usize = 5;
+/// Most log lines about rebalances in one [`EVENT_PERIOD`], for all groups together.
+pub(super) const REBALANCE_LINES: usize = 300;
+/// Most log lines about the rebalances of one group in one [`EVENT_PERIOD`].
+pub(super) const REBALANCE_LINES_OF_A_GROUP: usize = 20;
+/// How often the node reads its coordinators' new rebalances for the log.
+pub(super) const REBALANCE_LOG_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause between attempts to write events.
 pub(super) const EVENT_RETRY: Duration = Duration::from_secs(5);
 /// How long an ending process waits for the lock to write its last events.

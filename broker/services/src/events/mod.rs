@@ -11,6 +11,7 @@ mod limits;
 pub mod log_fields;
 pub mod log_levels;
 pub mod output;
+pub mod rebalances;
 mod runtime;
 
 use std::io::ErrorKind;
