@@ -58,7 +58,7 @@ pub(super) async fn coordinator(
     })
 }
 
-/// Checks the members of a group that has a coordinator, and its offsets in a topic.
+/// Checks the members of a group that has a coordinator, its rebalances, and its offsets in a topic.
 pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&str>, logs: &Logs) -> Vec<Finding> {
     let asking = async {
         let admin = builder.connect().await?.admin();
@@ -73,7 +73,8 @@ pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&
             Some(topic) if !logs.is_empty() => Some(offsets(&described, topic, &committed, logs, lag)),
             _ => None,
         };
-        Ok(std::iter::once(members(&described, topic)).chain(offsets).collect())
+        let rebalances = super::rebalances::examine(&admin, &described).await;
+        Ok(std::iter::once(members(&described, topic)).chain(rebalances).chain(offsets).collect())
     };
     match asking.await {
         Ok(findings) => findings,
@@ -97,7 +98,7 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
         return Finding::warning(Check::Members, text).advice("No consumer is running. Start one, and check its log");
     }
     if described.state != GroupState::Stable {
-        let advice = "If this persists, look for members that restart or time out";
+        let advice = format!("If this persists, run `highwater group describe {}` to see why", acl::quoted(group));
         return Finding::warning(Check::Members, text).advice(advice);
     }
     if let Some(topic) = topic

@@ -1,11 +1,12 @@
-//! `group describe`: shows the members of a group and their partitions.
+//! `group describe`: shows the members of a group, their partitions, and the group's latest rebalances.
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{GroupDescription, MemberDescription};
-use highwater_common::json::status::{GroupStatus, MemberStatus};
+use highwater_client::admin::{GroupDescription, MemberDescription, RebalanceHistory};
+use highwater_common::json::status::{GroupStatus, MemberStatus, RebalanceHistoryStatus};
 use serde::Serialize;
 
+use super::rebalances;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::GroupName;
@@ -35,10 +36,11 @@ struct GroupObject<'a> {
     epoch: Option<i32>,
     assignment_epoch: Option<i32>,
     members: Vec<MemberObject<'a>>,
+    rebalances: Option<RebalanceHistoryStatus>,
 }
 
-impl<'a> From<&'a GroupDescription> for GroupObject<'a> {
-    fn from(group: &'a GroupDescription) -> Self {
+impl<'a> GroupObject<'a> {
+    fn new(group: &'a GroupDescription, history: Option<&RebalanceHistory>) -> Self {
         let (epoch, assignment_epoch) = group.epochs.map(|epochs| (epochs.group, epochs.assignment)).unzip();
         Self {
             group: &group.group,
@@ -49,6 +51,7 @@ impl<'a> From<&'a GroupDescription> for GroupObject<'a> {
             epoch,
             assignment_epoch,
             members: group.members.iter().map(Into::into).collect(),
+            rebalances: history.map(Into::into),
         }
     }
 }
@@ -78,9 +81,11 @@ impl<'a> From<&'a MemberDescription> for MemberObject<'a> {
 
 /// Runs `group describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
-    let group = arguments.connect.client().await?.admin().describe_group(arguments.group.get()).await?;
+    let admin = arguments.connect.client().await?.admin();
+    let group = admin.describe_group(arguments.group.get()).await?;
+    let history = rebalances::load(&admin, &group).await;
     if arguments.json {
-        return output::object(&GroupObject::from(&group));
+        return output::object(&GroupObject::new(&group, history.as_ref()));
     }
     let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
     let epochs = group.epochs.map(|epochs| format!(", epoch {}, assigned {}", epochs.group, epochs.assignment));
@@ -106,7 +111,8 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         })
         .collect();
     let names = ["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS", "EPOCH", "TARGET"];
-    output::table(if has_targets { &names } else { &names[..5] }, &rows)
+    output::table(if has_targets { &names } else { &names[..5] }, &rows)?;
+    history.as_ref().map_or(Ok(()), rebalances::print)
 }
 
 fn listed(partitions: &[(String, Vec<i32>)]) -> String {

@@ -6,6 +6,7 @@ mod delete;
 mod describe;
 mod lag;
 mod list;
+mod rebalances;
 mod reset;
 mod tails;
 
@@ -24,7 +25,7 @@ pub enum Group {
     /// List groups.
     #[command(visible_alias = "ls")]
     List(list::ListArguments),
-    /// Show the members of a group and their partitions.
+    /// Show the members of a group, their partitions, and why the group has rebalanced.
     #[command(visible_alias = "get")]
     Describe(describe::DescribeArguments),
     /// Show the lag of one group or of all.

@@ -124,6 +124,13 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetail
     let lags = measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
     let now = caller.server.clock().wall.0;
 
+    let mut missing = BTreeSet::new();
+    let mut history = None;
+    if !group.is_share_group() {
+        let described = part(Instant::now() + PART_WAIT, "the rebalances", admin.describe_rebalances(&group.group));
+        history = note_missing(described.await, &mut missing).flatten();
+    }
+
     let mut partitions: BTreeMap<(&str, i32), PartitionProgress> = BTreeMap::new();
     for (topic, numbers) in group.members.iter().flat_map(|member| &member.partitions) {
         for number in numbers {
@@ -151,6 +158,8 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetail
         members: group.members.iter().map(Into::into).collect(),
         partitions: partitions.collect(),
         allowed: allowed::operations(&caller, ResourceType::Group, &group.group),
+        rebalances: history.as_ref().map(Into::into),
+        missing,
     })
 }
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::access::Operations;
 use crate::json::OffsetText;
-use crate::json::status::{GroupStatus, MemberStatus, PartitionPosition, TransactionStatus};
+use crate::json::status::{GroupStatus, MemberStatus, PartitionPosition, RebalanceHistoryStatus, TransactionStatus};
 
 /// How far a group is behind in some partitions. Partitions whose lag is unknown are left out.
 #[derive(Clone, Copy, Default, Serialize)]
@@ -64,6 +64,9 @@ pub struct GroupDetails {
     pub members: Vec<Member>,
     pub partitions: Vec<GroupPartition>,
     pub allowed: Operations,
+    /// The latest rebalances, or null for a share group and if the coordinator does not report them.
+    pub rebalances: Option<RebalanceHistoryStatus>,
+    pub missing: BTreeSet<String>,
 }
 
 /// A member of a group.
