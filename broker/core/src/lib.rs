@@ -13,7 +13,6 @@ mod controller_machine;
 pub mod data;
 pub mod delayed_budget;
 pub mod effect;
-pub mod filter;
 pub mod group;
 pub mod internal_topics;
 pub mod machine;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use highwater_protocol::filter::{CONDITIONS, Filter, KINDS};
 use http::{HeaderName, HeaderValue, Uri};
 
 use super::endpoint::{SigningKey, parse_header, parse_url};
 use crate::config::Settings;
 use crate::controller::topics::{check_topic_name, is_internal};
-use crate::filter::{CONDITIONS, Filter, KINDS};
 use crate::rejection::Rejection;
 
 /// The setting with the endpoint.

@@ -1,11 +1,11 @@
-//! Which records a read, a search, a tail or a subscription takes.
+//! Which records a read, a search, a tail, a subscription or `consume` takes.
 
 mod comparison;
 
-use highwater_protocol::records::record::{Header, Record};
 use memchr::memmem::Finder;
 
 pub use self::comparison::Comparison;
+use crate::records::record::{Header, Record};
 
 /// The kinds of conditions.
 pub const KINDS: &[&str] = &["text", "key", "header", "where"];
