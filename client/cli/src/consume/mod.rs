@@ -1,5 +1,6 @@
 //! `highwater consume`: prints the records of partitions, between two offsets or times, or as a member of a group.
 
+mod conditions;
 mod membership;
 mod outlet;
 mod partition_reader;
@@ -23,6 +24,7 @@ use crate::format::Format;
 use crate::names::TopicNames;
 use crate::now_ms;
 use crate::registry::RegistryFlags;
+use conditions::Conditions;
 use membership::Membership;
 use printer::Printer;
 
@@ -43,6 +45,8 @@ Examples:
   highwater consume orders -e -f '%p %o %k %v\\n'
   # Print Avro, Protobuf and JSON Schema records as JSON
   highwater consume orders --decode
+  # Print the records that match a filter
+  highwater consume orders -e --where 'price > 400'
   # Read as a member of a consumer group
   highwater consume orders --group billing
   # Take one record from a queue
@@ -71,6 +75,8 @@ pub struct ConsumeArguments {
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
     #[arg(alias = "partition")]
     partitions: Option<Partitions>,
+    #[command(flatten)]
+    conditions: Conditions,
     /// Also print the records of aborted and open transactions.
     #[arg(long)]
     uncommitted: bool,

@@ -11,7 +11,7 @@ use highwater_common::wording;
 use tokio::time::Instant;
 
 use super::ranges::{Filter, Selection, select};
-use super::{ConsumeArguments, Gaps, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
+use super::{ConsumeArguments, Gaps, Limits, MAX_POLL_RECORDS, POLL_INTERVAL, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::{now_ms, output};
 
@@ -133,6 +133,7 @@ impl<'a> PartitionReader<'a> {
             }
 
             let (most, wait) = self.limits.next_poll();
+            let most = if self.printer.has_filter() { MAX_POLL_RECORDS } else { most };
             match consumer.poll(most, wait).await {
                 Ok(records) => self.print(&mut consumer, records).await?,
                 // Perhaps one of the topics was deleted.
@@ -299,9 +300,11 @@ impl<'a> PartitionReader<'a> {
             if record.offset.saturating_add(1) >= end {
                 self.finish(consumer, &record.topic, record.partition)?;
             }
-            if record.offset < end && self.filter.matches(&record) {
-                self.printer.print(record, &mut out).await?;
+            if record.offset < end && self.filter.matches(&record) && self.printer.print(record, &mut out).await? {
                 self.limits.records = self.limits.records.saturating_sub(1);
+            }
+            if self.limits.records == 0 {
+                break;
             }
         }
         output::write(&out)?;

@@ -1,14 +1,14 @@
 //! Prints records in the form that the arguments ask for.
 
-use highwater_client::registry::{Codec, Part, RegistryErrorKind};
+use highwater_client::registry::Part;
 use highwater_client::{Client, ConsumerRecord};
-use highwater_common::json::Choices;
 use highwater_common::json::command_line::{self, Decoding};
 use highwater_common::record::CliRecord;
 use highwater_common::wording;
-use highwater_schema::frame;
+use highwater_protocol::filter::Filter;
 
-use super::{ConsumeArguments, Output};
+use super::{ConsumeArguments, Output, conditions};
+use crate::decoding::{decode_part, names_schema};
 use crate::failure::Failure;
 use crate::format::Format;
 use crate::output;
@@ -20,6 +20,7 @@ const MAX_SHOWN_FAILURES: u64 = 100;
 pub(super) struct Printer {
     format: Option<Format>,
     output: Output,
+    filter: Filter,
     count: i64,
     /// The codecs that decode keys and values, or `None` without `--decode`.
     codecs: Option<TopicCodecs>,
@@ -32,6 +33,7 @@ pub(super) struct Printer {
 
 impl Printer {
     pub(super) async fn new(arguments: &ConsumeArguments, client: &Client) -> Result<Self, Failure> {
+        let filter = arguments.conditions.filter()?;
         let mut codecs = None;
         if arguments.decode {
             let registry = arguments.registry.open(&arguments.connect).await?;
@@ -42,6 +44,7 @@ impl Printer {
         Ok(Self {
             format: arguments.format.clone(),
             output: arguments.output,
+            filter,
             count: 0,
             codecs,
             failures: 0,
@@ -55,6 +58,11 @@ impl Printer {
         self.count
     }
 
+    /// Whether a filter may keep records from being printed.
+    pub(super) fn has_filter(&self) -> bool {
+        !self.filter.is_empty()
+    }
+
     /// Fails if `--decode` had to leave values undecoded, and the output format cannot mark them.
     pub(super) fn check_all_decoded(&self) -> Result<(), Failure> {
         if self.undecoded_values == 0 {
@@ -64,13 +72,24 @@ impl Printer {
         Err(Failure::Error(format!("printed {values} without decoding: --output json marks such records")))
     }
 
-    /// Appends a record to `out`. After a failure, the record must not be committed or accepted.
-    pub(super) async fn print(&mut self, mut record: ConsumerRecord, out: &mut Vec<u8>) -> Result<(), Failure> {
+    /// Appends a record to `out` if it passes the filter, and returns whether it did. After a failure, the record must
+    /// not be committed or accepted.
+    pub(super) async fn print(&mut self, mut record: ConsumerRecord, out: &mut Vec<u8>) -> Result<bool, Failure> {
         if self.may_hint && names_schema(&record, Part::Value) {
             self.may_hint = false;
             eprintln!("highwater: a value seems to name a schema: --decode prints such records as JSON");
         }
         let decodings = self.decode(&mut record).await.map_err(|failure| failure.about(place(&record)))?;
+        if !conditions::passes(&self.filter, &record, &decodings[0]) {
+            return Ok(false);
+        }
+        for (part, decoding) in [Part::Key, Part::Value].into_iter().zip(&decodings) {
+            if !self.is_json()
+                && let Decoding::Failed(why) = decoding
+            {
+                self.report(&record, part, why);
+            }
+        }
 
         self.count = self.count.saturating_add(1);
         let record = CliRecord::from(record);
@@ -88,34 +107,30 @@ impl Printer {
                 Ok(())
             }
         };
-        written.map_err(|why| {
+        written.map(|()| true).map_err(|why| {
             let partition = record.partition.unwrap_or(-1);
             let offset = record.offset.unwrap_or(-1);
             Failure::Error(format!("{}-{partition} at offset {offset}: {why}", record.topic))
         })
     }
 
+    fn is_json(&self) -> bool {
+        self.format.is_none() && self.output == Output::Json
+    }
+
     /// Replaces key and value by their JSON.
     async fn decode(&mut self, record: &mut ConsumerRecord) -> Result<[Decoding; 2], Failure> {
+        // Most keys are plain text, also where values have a schema.
+        let needs_key = self.is_json() || self.has_filter() || self.format.as_ref().is_some_and(Format::has_key);
         let Some(codecs) = &mut self.codecs else { return Ok(Default::default()) };
         let codec = codecs.of(&record.topic).await?;
-        let is_json = self.format.is_none() && self.output == Output::Json;
 
-        // Most keys are plain text, also where values have a schema.
-        let prints_key = is_json || self.format.as_ref().is_some_and(Format::has_key);
         let mut key = Decoding::None;
-        if prints_key && names_schema(record, Part::Key) && !codec.has_long_key(record).await? {
+        if needs_key && names_schema(record, Part::Key) && !codec.has_long_key(record).await? {
             key = decode_part(codec, record, Part::Key).await?;
         }
         let value = decode_part(codec, record, Part::Value).await?;
-        let decodings = [key, value];
-
-        for (part, decoding) in [Part::Key, Part::Value].into_iter().zip(&decodings) {
-            if !is_json && let Decoding::Failed(why) = decoding {
-                self.report(record, part, why);
-            }
-        }
-        Ok(decodings)
+        Ok([key, value])
     }
 
     fn report(&mut self, record: &ConsumerRecord, part: Part, why: &str) {
@@ -127,29 +142,6 @@ impl Printer {
             eprintln!("highwater: more records are not decoded: --output json shows the reason of each");
         }
     }
-}
-
-async fn decode_part(codec: &Codec, record: &mut ConsumerRecord, part: Part) -> Result<Decoding, Failure> {
-    match codec.decode(record, part).await {
-        Ok(Some(decoded)) => {
-            let bytes = if part == Part::Key { &mut record.key } else { &mut record.value };
-            *bytes = Some(decoded.json.into());
-            let choices = Choices { message: decoded.message, branches: decoded.branches };
-            Ok(Decoding::Done(decoded.id, decoded.format, choices))
-        }
-        Ok(None) => Ok(Decoding::None),
-        Err(error) if error.is_about_record() => Ok(Decoding::Failed(error.to_string())),
-        // A binary key may only seem to name a schema, and then that of another user.
-        Err(error) if part == Part::Key && error.kind() == RegistryErrorKind::Denied => {
-            Ok(Decoding::Failed(error.to_string()))
-        }
-        Err(error) => Err(error.into()),
-    }
-}
-
-fn names_schema(record: &ConsumerRecord, part: Part) -> bool {
-    let bytes = if part == Part::Key { &record.key } else { &record.value };
-    bytes.as_ref().is_some_and(|bytes| record.header(part.header()).is_some() || frame::split(bytes, None).is_ok())
 }
 
 fn place(record: &ConsumerRecord) -> String {

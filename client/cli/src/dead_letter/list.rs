@@ -1,13 +1,17 @@
 //! `dead-letter list`: lists letters, with their records and the reason of each.
 
+use highwater_client::ConsumerRecord;
 use highwater_common::dead_letters::{DeadLetter, Selection};
+use highwater_common::json::command_line::{self, Decoding};
 use highwater_common::record::CliRecord;
-use highwater_common::{json, units};
+use highwater_common::units;
 use serde_json::{Value, json};
 
 use super::ChosenDeadLetters;
+use crate::decoding::OptionalDecoder;
 use crate::failure::Failure;
 use crate::output;
+use crate::registry::RegistryFlags;
 
 /// Rows of the table, unless `--num` says otherwise. It is kept in memory to find the widths of its columns.
 const TABLE_ROWS: usize = 1000;
@@ -28,11 +32,15 @@ pub struct ListArguments {
     /// Print JSON, one object per letter, with its whole copy of the record.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    registry: RegistryFlags,
 }
 
 /// Runs `dead-letter list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
-    let letters = arguments.letters.find().await?;
+    let client = arguments.letters.connect.client().await?;
+    let letters = arguments.letters.find_with(&client).await?;
+    let mut decoder = OptionalDecoder::new(&client, &arguments.letters.connect, &arguments.registry);
     let selection = if arguments.all { Selection::All } else { arguments.letters.selection() };
     let mut reader = letters.read(&selection).await?;
     let limit = arguments.num.unwrap_or(if arguments.json { usize::MAX } else { TABLE_ROWS });
@@ -42,10 +50,13 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         && let Some(found) = reader.next().await?
     {
         for letter in found.iter().take(limit - count) {
+            // The failed record's topic decides in which context its schemas are.
+            let mut decoded = ConsumerRecord { topic: letter.topic.as_str().into(), ..letter.record.clone() };
+            let decodings = if letter.is_copy { decoder.decode(&mut decoded).await } else { Default::default() };
             if arguments.json {
-                output::object(&object(letter)?)?;
+                output::object(&object(letter, &decoded, &decodings)?)?;
             } else {
-                rows.push(row(letter));
+                rows.push(row(letter, &decoded));
             }
         }
         count += found.len();
@@ -64,25 +75,33 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-fn object(letter: &DeadLetter) -> Result<Value, Failure> {
-    let mut copy = Value::Null;
-    if letter.is_copy {
-        let mut text = Vec::new();
-        json::command_line::write(&CliRecord::from(letter.record.clone()), false, &mut text).map_err(Failure::Error)?;
-        let mut fields: serde_json::Map<String, Value> =
-            serde_json::from_slice(&text).map_err(|error| Failure::error(error.to_string()))?;
-        fields.retain(|name, _| ["key", "value", "headers"].iter().any(|content| name.starts_with(content)));
-        copy = fields.into();
-    }
-    Ok(json!({
+/// Returns the JSON of a letter. `copy` has the bytes of its record, and `decoded` the JSON of those that name a schema.
+fn object(letter: &DeadLetter, decoded: &ConsumerRecord, decodings: &[Decoding; 2]) -> Result<Value, Failure> {
+    let copy = if letter.is_copy { content(&letter.record, &Default::default())? } else { Value::Null };
+    let mut object = json!({
         "letter": letter.id().to_string(), "timestamp": letter.record.timestamp, "group": letter.group,
         "topic": letter.topic, "partition": letter.partition, "offset": letter.offset,
         "attempts": letter.delivery_count, "reason": letter.reason, "copy": copy,
-    }))
+    });
+    if !matches!(decodings, [Decoding::None, Decoding::None]) {
+        object["decoded"] = content(decoded, decodings)?;
+    }
+    Ok(object)
 }
 
-fn row(letter: &DeadLetter) -> Vec<String> {
-    let value = match &letter.record.value {
+/// Returns the fields that `consume` prints for the key, the value and the headers of a record.
+fn content(record: &ConsumerRecord, decodings: &[Decoding; 2]) -> Result<Value, Failure> {
+    let mut text = Vec::new();
+    command_line::write_decoded(&CliRecord::from(record.clone()), decodings, false, &mut text)
+        .map_err(Failure::Error)?;
+    let mut fields: serde_json::Map<String, Value> =
+        serde_json::from_slice(&text).map_err(|error| Failure::error(error.to_string()))?;
+    fields.retain(|name, _| ["key", "value", "headers"].iter().any(|content| name.starts_with(content)));
+    Ok(fields.into())
+}
+
+fn row(letter: &DeadLetter, decoded: &ConsumerRecord) -> Vec<String> {
+    let value = match &decoded.value {
         Some(value) if letter.is_copy => output::shortened(&String::from_utf8_lossy(value), VALUE_CHARACTERS),
         _ => "-".to_owned(),
     };

@@ -4,6 +4,7 @@ mod discard;
 mod list;
 mod resend;
 
+use highwater_client::Client;
 use highwater_common::dead_letters::{DeadLetterError, DeadLetterRange, DeadLetters, Selection};
 use highwater_common::wording;
 
@@ -48,7 +49,11 @@ struct ChosenDeadLetters {
 
 impl ChosenDeadLetters {
     async fn find(&self) -> Result<DeadLetters, Failure> {
-        let letters = DeadLetters::find(&self.connect.client().await?, &self.group, self.topic.as_deref()).await?;
+        self.find_with(&self.connect.client().await?).await
+    }
+
+    async fn find_with(&self, client: &Client) -> Result<DeadLetters, Failure> {
+        let letters = DeadLetters::find(client, &self.group, self.topic.as_deref()).await?;
         if letters.hides_topic {
             eprintln!(
                 "highwater: you may not see the group's settings: if it has a dead-letter topic, name that with --topic"
