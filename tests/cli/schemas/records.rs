@@ -163,3 +163,36 @@ fn the_schema_decides_the_types_of_csv() {
         );
     }
 }
+
+#[test]
+fn keys_with_a_schema_are_found_and_decoded() {
+    let fixture = with_orders();
+    fixture.register("orders-key", r#""string""#);
+    fixture.feed(OK, "produce orders --schema orders-value --key-schema orders-key -k \"ann\"", r#"{"id":7}"#);
+
+    for command in
+        ["get orders ann", "get orders \"ann\" --key-schema orders-key", "consume orders -e --decode --key ann"]
+    {
+        assert_eq!(fixture.objects(command)[0]["value"], json!({ "id": 7 }), "{command}");
+    }
+    fixture.says(NOT_FOUND, "get orders bob", "never written");
+    assert_eq!(fixture.objects("topic hot orders --json")[0]["keys"][0]["key"], "ann");
+    let found = fixture.broker.caller().get("/v1/topics/orders/lookup?key=ann&key_schema=orders-key").json(200);
+    assert_eq!(found["records"][0]["value"], json!({ "id": 7 }));
+}
+
+/// `dead-letter list` printed an Avro value as escaped bytes, so nobody could tell which order had failed.
+#[test]
+fn dead_letters_are_decoded() {
+    let fixture = NodeWithFolder::new();
+    fixture.ok("topic create jobs");
+    fixture.register("jobs-value", ORDER);
+    fixture.ok("group alter workers --dead-letter dlq.jobs --set share.auto.offset.reset=earliest");
+    fixture.feed(OK, "produce jobs --schema jobs-value", r#"{"id":771234}"#);
+    crate::queues::reject(&fixture.broker, 1, 1);
+
+    fixture.says(OK, "dead-letter list workers", r#"{"id":771234}"#);
+    let letter = fixture.objects("dead-letter list workers --json").remove(0);
+    assert_eq!(letter["decoded"]["value"], json!({ "id": 771_234 }));
+    assert!(letter["copy"]["value_base64"].is_string(), "{letter}");
+}

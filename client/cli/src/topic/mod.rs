@@ -5,6 +5,7 @@ mod alter;
 mod create;
 mod delete;
 mod describe;
+mod hot;
 mod list;
 mod offsets;
 mod remote;
@@ -38,6 +39,8 @@ pub enum Topic {
     Trim(trim::TrimArguments),
     /// Show the first and last offsets of partitions.
     Offsets(offsets::OffsetsArguments),
+    /// Show which partitions and keys get most of the recent records.
+    Hot(hot::HotArguments),
 }
 
 /// Runs a command.
@@ -51,6 +54,7 @@ pub(crate) async fn run(topic: Topic) -> Result<(), Failure> {
         Topic::Delete(arguments) => delete::run(arguments).await,
         Topic::Trim(arguments) => trim::run(arguments).await,
         Topic::Offsets(arguments) => offsets::run(arguments).await,
+        Topic::Hot(arguments) => hot::run(arguments).await,
     }
 }
 

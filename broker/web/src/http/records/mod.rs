@@ -10,6 +10,7 @@ mod decoded_scan;
 mod encoding;
 pub(super) mod filter;
 pub(super) mod format;
+pub(super) mod lookup;
 pub(super) mod produce;
 pub(super) mod read;
 mod reader;

@@ -33,7 +33,8 @@ use crate::http::ticket::ReadingCaller;
 
 const DEFAULT_MAX: usize = 50;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
-const NICENESS: i32 = 19;
+/// The priority of the threads of searches and lookups, which is the lowest.
+pub(super) const NICENESS: i32 = 19;
 /// How many offsets the first read of a backward search covers, before the size of the records is known.
 const FIRST_WINDOW: i64 = 64;
 
