@@ -13,8 +13,8 @@ use axum::response::Response;
 use highwater_common::json::api::{SearchEnd, SearchEndReason, SearchProgress};
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
-use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::filter::Filter;
 use highwater_services::base::limits::WRITE_STALL;
 use highwater_services::base::platform;
 
@@ -33,7 +33,8 @@ use crate::http::ticket::ReadingCaller;
 
 const DEFAULT_MAX: usize = 50;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
-const NICENESS: i32 = 19;
+/// The priority of the threads of searches and lookups, which is the lowest.
+pub(super) const NICENESS: i32 = 19;
 /// How many offsets the first read of a backward search covers, before the size of the records is known.
 const FIRST_WINDOW: i64 = 64;
 
