@@ -385,7 +385,12 @@ fn spawn(program: &Path, wrapper: &[&str], arguments: &[String]) -> Child {
             command
         }
     };
-    command.arg("serve").args(arguments);
+    command.arg("serve");
+    // Other programs fill the disk of the tests. A test can override these settings, which older releases lack.
+    if program == binary() {
+        command.args(defines(&[("disk.warning.percent", "100"), ("disk.warning.ms", "0")]));
+    }
+    command.args(arguments);
     // A node has keys only for a server of the test, so that it never turns to a cloud.
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"AWS_")) {
         command.env_remove(name);

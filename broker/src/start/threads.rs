@@ -16,6 +16,7 @@ use highwater_services::base::admission::Admission;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::counters::Metrics;
+use highwater_services::base::disk_space;
 use highwater_services::base::flush_pacer::{FlushPacer, let_flush_grow};
 use highwater_services::base::gathering;
 use highwater_services::base::notifiers::Notifiers;
@@ -440,7 +441,12 @@ impl NodeThreads {
         let mut trusted = Instant::now();
         let mut saved_start_point = Instant::now();
         let mut next_erasure = Instant::now() + FIRST_JOURNAL_ERASURE;
+        let mut next_space_sample = Instant::now();
         while !self.is_stopping() {
+            if next_space_sample <= Instant::now() {
+                next_space_sample = Instant::now() + disk_space::SAMPLE_INTERVAL;
+                self.metrics.disk_space.sample(&self.node);
+            }
             self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
             if let Err(error) = self.node.maintain(&mut actions) {
                 self.exit_fatal(&error);

@@ -7,6 +7,8 @@ pub const KEYS: &[&str] = &[
     "audit.to",
     "cluster.nodes",
     "cluster.topics",
+    "disk.warning.ms",
+    "disk.warning.percent",
     "http.hosts",
     "http.metrics",
     "http.open",

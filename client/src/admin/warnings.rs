@@ -6,7 +6,7 @@ use std::time::Duration;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
-use super::{Admin, NodeFault};
+use super::{Admin, NodeDisk, NodeFault};
 use crate::Broker;
 use crate::cluster::Needs;
 use crate::connection::Connection;
@@ -24,6 +24,12 @@ impl Admin {
     pub async fn stuck_flush(&self, node: i32) -> Result<Option<Duration>> {
         let waited_ms = self.node_report(node).await?.stuck_flush_ms;
         Ok(u64::try_from(waited_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis))
+    }
+
+    /// Returns the data disk of a node, and then the disk of its journal if that is another one. A node of an older
+    /// release returns none.
+    pub async fn node_disks(&self, node: i32) -> Result<Vec<NodeDisk>> {
+        Ok(self.node_report(node).await?.disks.into_iter().map(NodeDisk::of).collect())
     }
 
     /// Returns the slow disks and broken links that a node knows of, also those of other nodes. A node of an older release

@@ -42,3 +42,11 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
     kind string 0+
     node_id i32 0+
     receiver_id i32 0+ default=-1
+  disks []DescribedDisk 0+ tag=8
+    kind string 0+
+    path string 0+
+    total_bytes i64 0+
+    used_bytes i64 0+
+    free_bytes i64 0+
+    time_to_full_ms i64 0+ default=-1
+    needs_space bool 0+

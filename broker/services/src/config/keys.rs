@@ -159,6 +159,14 @@ highwater_core::settings! {
     /// The URL at which browsers reach the HTTP port, without `/console`.
     SSO_URL: Option<String> = "sso.url";
 
+    /// `cluster health` [warns about a disk](../operate/monitoring.md#disk-space) when more than this share of its
+    /// space is in use. 100 turns this warning off.
+    DISK_WARNING_PERCENT: i32 = "disk.warning.percent".default("90").between(1, 100);
+
+    /// `cluster health` warns about a disk that will be full within this time at the recent rate. 0 turns this warning
+    /// off.
+    DISK_WARNING_MS: i64 = "disk.warning.ms".default("21600000").at_least(0);
+
     /// The format of log lines.
     LOG_FORMAT: LogFormat = "log.format".default("text").any_case().flag("--json");
 

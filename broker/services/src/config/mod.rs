@@ -75,6 +75,7 @@ pub(crate) use self::tls::PemSource;
 pub use self::tls::{StorePasswords, TlsSettings};
 pub(crate) use self::tokens::{KeySource, TokenSettings};
 pub use self::volumes::has_data;
+use crate::base::disk_space::DiskWarning;
 
 /// The checked configuration of a broker.
 #[derive(Clone, Debug)]
@@ -155,6 +156,8 @@ pub struct Config {
     pub linger: Option<Duration>,
     /// Disk space that is kept free (`log.free.space.floor.bytes`).
     pub free_space_floor_bytes: u64,
+    /// When `cluster health` warns about a disk.
+    pub disk_warning: DiskWarning,
     /// Limit of the segment bytes that are written but not fsynced (`log.unsynced.max.bytes`).
     pub unsynced_max_bytes: u64,
     /// A separate directory for the journal (`log.journal.dir`).
@@ -234,6 +237,10 @@ impl Config {
             retention_check: Duration::from_millis(broker::LOG_RETENTION_CHECK_INTERVAL_MS.limit(kafka)),
             linger: linger_ms.map(Duration::from_millis),
             free_space_floor_bytes: broker::LOG_FREE_SPACE_FLOOR_BYTES.limit(kafka),
+            disk_warning: DiskWarning {
+                percent: keys::DISK_WARNING_PERCENT.limit(&given.own),
+                time_to_full: Duration::from_millis(keys::DISK_WARNING_MS.limit(&given.own)),
+            },
             unsynced_max_bytes: broker::LOG_UNSYNCED_MAX_BYTES.limit(kafka),
             journal_dir: broker::LOG_JOURNAL_DIR.get(kafka).map(PathBuf::from),
             journal_file_bytes: broker::LOG_JOURNAL_FILE_BYTES.limit(kafka),

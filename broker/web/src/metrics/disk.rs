@@ -1,12 +1,15 @@
-//! Metrics of who uses the disk, and who waits for it.
+//! Metrics of how full the disks are, who uses them, and who waits for them.
 
 use highwater_features::server::Server;
 use highwater_services::base::disk_load::name_of;
+use highwater_services::base::disk_space::DiskUse;
 use highwater_services::base::inodes::Inodes;
 use highwater_services::base::page::Page;
 use highwater_storage::disk_queue::DiskWork;
 
 pub(super) fn write(page: &mut Page, server: &Server) {
+    write_space(page, server);
+
     let help = "Share of the last 10 s in which producers or background work waited for the disk.";
     page.gauge("highwater_disk_saturation_ratio", help, server.telemetry().metrics().disk_load.saturation());
 
@@ -43,4 +46,27 @@ pub(super) fn write(page: &mut Page, server: &Server) {
     for (label, used) in &uses {
         page.sample(name, label, used.waited.as_secs_f64());
     }
+}
+
+fn write_space(page: &mut Page, server: &Server) {
+    let measured = server.telemetry().metrics().disk_space.disks();
+    let disks: Vec<(String, DiskUse)> =
+        measured.into_iter().map(|disk| (format!("kind=\"{}\"", disk.kind), disk)).collect();
+
+    page.each("highwater_disk_size_bytes", "Size of the disk.", &disks, |disk| i64::try_from(disk.total_bytes).ok());
+
+    let name = "highwater_disk_used_ratio";
+    page.family(name, "gauge", "Share of the disk that is in use, as df shows it.");
+    for (label, disk) in &disks {
+        page.sample(name, label, disk.used_ratio());
+    }
+
+    let warning = server.config().disk_warning;
+    let help = "1 while more of the disk is in use than disk.warning.percent allows.";
+    page.each("highwater_disk_space_low", help, &disks, |disk| Some(i64::from(disk.is_low(warning))));
+
+    let help = "Time until the node rejects records at the recent rate, if the disk is filling.";
+    page.each("highwater_disk_time_to_full_seconds", help, &disks, |disk| {
+        i64::try_from(disk.time_to_full?.as_secs()).ok()
+    });
 }

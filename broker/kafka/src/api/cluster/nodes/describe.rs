@@ -1,5 +1,5 @@
 //! DescribeNodes (key 32000): all nodes with their state and load, and the partitions that are moving, with the bytes left.
-//! With `only_warnings`, it returns what the answering node reports about itself instead, and with `only_http_port` its HTTP port
+//! With `only_warnings`, it returns what the answering node reports about itself and its disks instead, and with `only_http_port` its HTTP port
 //! and whether its build is unoptimized.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,10 +7,13 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
 use highwater_core::controller::operations::{Mode, Move};
+use highwater_features::server::Server;
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::ids::PartitionId;
-use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
+use highwater_protocol::message::describe_nodes_response::{
+    DescribedDisk, DescribedMove, DescribedNode, DescribedReplica,
+};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 use highwater_protocol::node_fault::NodeFault;
 use highwater_services::base::actions::Actions;
@@ -52,7 +55,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
             let waited = server.telemetry().metrics().stuck_flush().unwrap_or_default();
             let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
             let faults = server.node().known_faults().into_iter().map(NodeFault::described).collect();
-            DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, faults, ..Default::default() }
+            let disks = disks(&server);
+            DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, faults, disks, ..Default::default() }
         });
     }
     let server = Arc::clone(&context.server);
@@ -69,6 +73,21 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
             ..DescribeNodesResponse::default()
         }
     })
+}
+
+/// Describes the disks of this node.
+fn disks(server: &Server) -> Vec<DescribedDisk> {
+    let measured = server.telemetry().metrics().disk_space.disks();
+    let described = measured.iter().map(|disk| DescribedDisk {
+        kind: disk.kind.to_owned(),
+        path: disk.path.display().to_string(),
+        total_bytes: signed(disk.total_bytes),
+        used_bytes: signed(disk.used_bytes),
+        free_bytes: signed(disk.free_bytes),
+        time_to_full_ms: disk.time_to_full.map_or(-1, |time| i64::try_from(time.as_millis()).unwrap_or(i64::MAX)),
+        needs_space: disk.needs_space(server.config().disk_warning),
+    });
+    described.collect()
 }
 
 fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedNode> {
