@@ -4,6 +4,8 @@ use std::time::Instant;
 
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::command::{DEADLINE, OK, UNHEALTHY, finish, spawn};
+use highwater_tests::node::TestNode;
+use highwater_tests::wait;
 use serde_json::{Value, json};
 
 /// A dead node was one line for itself and one for each of its partitions. A paused one held the command up for 10 s or more.
@@ -51,4 +53,37 @@ fn a_silent_broker_is_one_problem_and_has_one_word() {
         }
         assert!(started.elapsed() < DEADLINE, "the controller steps down: {}", lost.text());
     }
+}
+
+/// Only `doctor` noticed that two nodes advertised one address.
+#[test]
+fn nodes_with_one_address_are_a_problem() {
+    let mut cluster = Cluster::prepare(Setup { nodes: 2, has_network: false, disk_bytes: None, settings: &[] });
+    let address = cluster.kafka(0).to_string();
+    cluster.set_arguments(1, &["--advertise", &address]);
+    cluster.start_missing();
+
+    let cause = format!("nodes 1-2 advertise the same address, {address}");
+    for command in [&["cluster", "health"][..], &["doctor"][..]] {
+        wait::until("the command names the address", DEADLINE, || {
+            let done = finish(spawn(command, &address), b"");
+            done.code == UNHEALTHY && done.text().contains(&cause)
+        });
+    }
+}
+
+/// Only `doctor` noticed that a node sent its clients to another cluster.
+#[test]
+fn an_address_of_another_cluster_is_a_problem() {
+    let other = TestNode::start(&[]);
+    let mut cluster = Cluster::prepare(Setup { nodes: 2, has_network: false, disk_bytes: None, settings: &[] });
+    cluster.set_arguments(1, &["--advertise", &other.bootstrap()]);
+    cluster.start_missing();
+
+    let bootstrap = cluster.kafka(0).to_string();
+    let cause = format!("node 2 advertises {}, where another cluster answers", other.bootstrap());
+    wait::until("health names the address", DEADLINE, || {
+        let done = finish(spawn(&["cluster", "health"], &bootstrap), b"");
+        done.code == UNHEALTHY && done.text().contains(&cause)
+    });
 }

@@ -242,5 +242,5 @@ fn health_names_a_broker_that_rejects_no_client() {
     let broker = TestNode::start(&[("security.enforce", "false")]);
     let health = broker.ok(&["cluster", "health", "--json"], "").objects().remove(0);
     let warning = "node 1 accepts every client, because it has security.enforce=false";
-    assert_eq!(health, json!({ "is_healthy": true, "troubles": [], "warnings": [warning] }));
+    assert_eq!(health, json!({ "is_healthy": true, "troubles": [], "warnings": [warning], "disks": health["disks"] }));
 }

@@ -6,6 +6,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::command::DEADLINE;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::pause;
+use highwater_tests::{http, wait};
 
 fn run(node: &TestNode, arguments: &[&str]) -> String {
     node.ok(arguments, "").stderr
@@ -75,4 +76,41 @@ fn an_advertised_host_that_the_certificate_lacks_is_named() {
 
     let said = run(&node, &["cluster", "health", "--tls", &tls]);
     assert!(said.contains("node 1 advertises outside.example") && said.lines().count() == 1, "{said}");
+}
+
+/// A disk that was 99% full was healthy without a warning, and no metric had its size.
+#[test]
+fn a_disk_that_is_nearly_full_is_a_warning_that_names_only_visible_topics() {
+    // More than 1% of the disk that holds the tests is in use.
+    let node = TestNode::start(&[
+        ("disk.warning.percent", "1"),
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("allow.everyone.if.no.acl.found", "true"),
+    ]);
+    node.ok(&["produce", "orders", "--create"], "an order\n");
+    node.ok(&["produce", "salaries", "--create"], "a salary\n");
+    wait::until("health names the topics", DEADLINE, || {
+        let said = run(&node, &["cluster", "health"]);
+        ["the data disk of node 1", "% used", "orders ", "salaries "].iter().all(|part| said.contains(part))
+    });
+
+    // A topic with an ACL is closed to everybody else.
+    run(&node, &["acl", "allow", "payroll", "read", "topic:salaries"]);
+    wait::until("health hides the topic", DEADLINE, || {
+        let said = run(&node, &["cluster", "health"]);
+        said.contains("orders ") && !said.contains("salaries")
+    });
+
+    for command in ["health", "nodes"] {
+        let disk = node.ok(&["cluster", command, "--json"], "").objects().remove(0)["disks"][0].take();
+        assert!(disk["total_bytes"].as_i64() > disk["free_bytes"].as_i64(), "{disk}");
+        assert!(disk["needs_space"] == true && disk["used_percent"].as_i64() > Some(0), "{disk}");
+    }
+    let table = node.ok(&["cluster", "nodes"], "");
+    assert!(table.text().contains("FULL-IN") && table.text().contains('%'), "{}", table.text());
+
+    let (_, page) = http::get(node.process.http(), "/metrics").expect("answers");
+    for series in ["size_bytes{kind=\"data\"} ", "used_ratio{kind=\"data\"} 0.", "space_low{kind=\"data\"} 1"] {
+        assert!(page.contains(&format!("\nhighwater_disk_{series}")), "{series}");
+    }
 }

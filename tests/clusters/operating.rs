@@ -223,7 +223,7 @@ fn commands_show_and_change_a_cluster() {
     assert_eq!(told(&cluster, OK, &["partition", "list", "--topic", "t"])[1]["isr"], json!([3]));
 
     let health = told(&cluster, OK, &["cluster", "health", "--wait", "30"]).remove(0);
-    assert_eq!(health, json!({ "is_healthy": true, "troubles": [], "warnings": [] }));
+    assert_eq!(health, json!({ "is_healthy": true, "troubles": [], "warnings": [], "disks": health["disks"] }));
     cluster.kill(&[1]);
     // The other nodes notice soon.
     let lacks = |one: &Value| one["topic"] == "t" && one["partition"] == 0;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use highwater_common::health::{self, Health};
+use highwater_common::json::status::DiskStatus;
 use highwater_common::{units, wording};
 use highwater_protocol::node_fault::HEALTH_CLIENT_ID;
 use serde::Serialize;
@@ -33,6 +34,7 @@ struct HealthObject<'a> {
     /// One line for each problem.
     troubles: &'a [String],
     warnings: &'a [String],
+    disks: &'a [DiskStatus],
 }
 
 /// Runs `cluster health`.
@@ -46,7 +48,12 @@ pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
     let problems: Vec<String> = health.problems.iter().map(ToString::to_string).collect();
     if arguments.json {
         let is_healthy = problems.is_empty();
-        output::object(&HealthObject { is_healthy, troubles: &problems, warnings: &health.warnings })?;
+        output::object(&HealthObject {
+            is_healthy,
+            troubles: &problems,
+            warnings: &health.warnings,
+            disks: &health.disks,
+        })?;
     } else {
         output::line(&if problems.is_empty() { "healthy".to_owned() } else { problems.join("\n") })?;
         health.warnings.iter().for_each(|warning| eprintln!("{warning}"));

@@ -1,10 +1,11 @@
-//! `cluster nodes`: shows each broker with its partitions.
+//! `cluster nodes`: shows each broker with its partitions and its disks.
 
 use std::collections::BTreeSet;
 
-use highwater_client::admin::NodeStatus;
+use highwater_client::admin::{NodeDisk, NodeStatus};
 use highwater_client::{Broker, Partition};
-use highwater_common::json::status::NodeReport;
+use highwater_common::health::disks;
+use highwater_common::json::status::{DiskStatus, NodeReport};
 use highwater_common::units;
 use serde::Serialize;
 
@@ -19,6 +20,8 @@ struct Node<'a> {
     broker: Option<&'a Broker>,
     /// `None` if the cluster is Apache Kafka or an old release, or the client may not describe it.
     status: Option<&'a NodeStatus>,
+    /// Empty if the node is down, or does not report its disks.
+    disks: &'a [NodeDisk],
     is_silent: bool,
     is_fenced: bool,
     leads: usize,
@@ -37,6 +40,7 @@ struct NodeObject<'a> {
     mode: Option<&'static str>,
     peer_address: Option<&'a str>,
     is_voter: Option<bool>,
+    disks: Vec<DiskStatus>,
     #[serde(flatten)]
     report: NodeReport,
 }
@@ -48,6 +52,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let cluster = admin.describe_cluster().await?;
     let topics = admin.list_topics().await?;
     let statuses = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
+    let disks = disks::of_nodes(&admin, &statuses).await;
     let silent: Vec<i32> = if statuses.is_empty() {
         let diagnoses = client.diagnose().await;
         let failed = diagnoses.iter().filter(|diagnosis| diagnosis.error.is_some());
@@ -64,6 +69,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
         id,
         broker: cluster.brokers.iter().find(|broker| broker.id == id),
         status: statuses.iter().find(|status| status.id == id),
+        disks: disks.get(&id).map(Vec::as_slice).unwrap_or_default(),
         is_silent: silent.contains(&id),
         is_fenced: cluster.fenced.contains(&id),
         leads: partitions.iter().filter(|partition| partition.leader == id).count(),
@@ -73,8 +79,13 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     if arguments.json {
         return nodes.try_for_each(|node| output::object(&node.object()));
     }
-    let names = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "MODE", "SIZE", "FREE"];
-    output::table(&names, &nodes.map(|node| node.row()).collect::<Vec<_>>())
+    let mut names = vec!["BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "MODE", "SIZE", "FREE"];
+    names.extend(["DISK", "USED", "FULL-IN"]);
+    let shows_journal = disks.values().flatten().any(|disk| disk.is_journal);
+    if shows_journal {
+        names.extend(["JOURNAL-DISK", "JOURNAL-USED", "JOURNAL-FULL-IN"]);
+    }
+    output::table(&names, &nodes.map(|node| node.row(shows_journal)).collect::<Vec<_>>())
 }
 
 impl Node<'_> {
@@ -94,13 +105,14 @@ impl Node<'_> {
             mode: status.map(|status| status.mode.name()),
             peer_address: status.and_then(|status| status.peer_address.as_deref()),
             is_voter: status.map(|status| status.is_voter),
+            disks: DiskStatus::of_node(id, self.disks),
             report: status.map(NodeReport::from).unwrap_or_default(),
         }
     }
 
-    fn row(&self) -> Vec<String> {
+    fn row(&self, shows_journal: bool) -> Vec<String> {
         let Self { id, broker, status, leads, replicas, .. } = self;
-        let cells = [
+        let mut cells = vec![
             Some(id.to_string()),
             broker.map(Broker::address),
             broker.and_then(|broker| broker.rack.clone()),
@@ -111,6 +123,19 @@ impl Node<'_> {
             status.and_then(|status| status.log_bytes).map(units::human_size),
             status.and_then(|status| status.free_bytes).map(units::human_size),
         ];
+        cells.extend(disk_cells(self.disks.iter().find(|disk| !disk.is_journal)));
+        if shows_journal {
+            cells.extend(disk_cells(self.disks.iter().find(|disk| disk.is_journal)));
+        }
         cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).collect()
     }
+}
+
+/// Returns a disk's size, its share in use, and the time until it is full.
+fn disk_cells(disk: Option<&NodeDisk>) -> [Option<String>; 3] {
+    [
+        disk.map(|disk| units::human_size(disk.total_bytes)),
+        disk.map(|disk| format!("{}%", disk.used_percent())),
+        disk.and_then(|disk| disk.time_to_full).map(units::human_duration),
+    ]
 }

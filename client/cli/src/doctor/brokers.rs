@@ -1,13 +1,13 @@
 //! The brokers of the cluster: their advertised addresses, their versions, their memory, and the controller's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::admin::FORMATS;
 use highwater_client::internal::Prober;
 use highwater_client::{Broker, ErrorCode};
+use highwater_common::health::{MIXED_RELEASES, MIXED_RELEASES_ADVICE, Problem, addresses};
 use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};
@@ -67,9 +67,10 @@ pub(super) async fn advertised(
         Finding::ok(Check::Cluster, text)
     });
     let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), time_limit).await });
+    let shared = addresses::shared(&all);
     let mut brokers = ReachedBrokers::new();
     for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
-        let finding = finding_for(broker, &all, first, steps, reached.as_ref());
+        let finding = finding_for(broker, &shared, first, steps, reached.as_ref());
         if let Some(reached) = reached
             && finding.outcome != Outcome::Problem
         {
@@ -77,13 +78,15 @@ pub(super) async fn advertised(
         }
         findings.push(finding);
     }
+    findings.extend(addresses::partly_loopback(&all).map(|text| Finding::warning(Check::Broker, text)));
     brokers
 }
 
-/// Summarizes the connection checks for one broker's advertised address in a single finding.
+/// Summarizes the connection checks for one broker's advertised address in a single finding. `shared` has the
+/// problems of addresses that several brokers advertise.
 fn finding_for(
     broker: &Broker,
-    all: &[Broker],
+    shared: &[Problem],
     first: &Reached,
     steps: Vec<Finding>,
     reached: Option<&Reached>,
@@ -91,22 +94,23 @@ fn finding_for(
     let id = broker.id;
     let address = broker.address();
     let advertises = format!("node {id} advertises {address}");
-    if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
-        let advice =
-            "Give each node its own address with --advertise. A shared address, such as a load balancer's, cannot work";
-        return Finding::problem(Check::Broker, format!("{advertises}, and so does node {}", twin.id)).advice(advice);
+    if let Some(problem) = shared.iter().find(|problem| problem.brokers.contains(&id)) {
+        return address_problem(problem);
     }
     if reached.is_some_and(|reached| reached.metadata.cluster_id != first.metadata.cluster_id) {
-        return Finding::problem(Check::Broker, format!("{advertises}, where another cluster answers"))
-            .advice(ADVERTISE);
+        return address_problem(&addresses::of_other_cluster(broker));
     }
     let Some(step) = steps.into_iter().rfind(|step| step.outcome != Outcome::Ok) else {
         return Finding::ok(Check::Broker, format!("{advertises}, and accepts this client there"));
     };
-    let is_loopback = broker.host == "localhost" || broker.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    let is_loopback = addresses::is_loopback(broker);
     let aside = if is_loopback && !first.is_local { ", which is the client's own host" } else { "" };
     let advice = if matches!(step.step, Check::Name | Check::Port) { Some(ADVERTISE.to_owned()) } else { step.advice };
     Finding { step: Check::Broker, outcome: step.outcome, text: format!("{advertises}{aside}: {}", step.text), advice }
+}
+
+fn address_problem(problem: &Problem) -> Finding {
+    Finding::problem(Check::Broker, problem.cause.clone()).advice(problem.advice.as_str())
 }
 
 /// Checks that the brokers have the requests that clients need, and run the same release.
@@ -132,8 +136,7 @@ pub(super) async fn versions(first: &Reached, brokers: &ReachedBrokers) -> Optio
         releases.insert((formats.map(|formats| formats.max_version), keys));
     }
     if releases.len() > 1 {
-        let advice = "That is expected during an upgrade: see `highwater cluster upgrade status`";
-        return Some(Finding::warning(Check::Versions, "the nodes run different releases".to_owned()).advice(advice));
+        return Some(Finding::warning(Check::Versions, MIXED_RELEASES.to_owned()).advice(MIXED_RELEASES_ADVICE));
     }
     let (_, keys) = releases.first()?;
     let mut ranges = Vec::new();

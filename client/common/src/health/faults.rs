@@ -18,7 +18,7 @@ pub(super) struct Faults {
     pub(super) unregistered: Vec<i32>,
     /// The brokers with a disk that does not respond.
     pub(super) stuck: BTreeSet<i32>,
-    /// Slow disks, broken links, second clusters and too little memory.
+    /// Slow disks, broken links, second clusters, wrong addresses and too little memory.
     pub(super) of_progress: Vec<Problem>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,

@@ -3,9 +3,11 @@
 //!
 //! This file collects what the brokers say. `causes` turns that into problems, one for each cause.
 
+pub mod addresses;
 mod bucket;
 mod causes;
 mod dead_letters;
+pub mod disks;
 mod faults;
 mod limits;
 mod mirrors;
@@ -14,16 +16,17 @@ mod second_cluster;
 mod subscriptions;
 mod two_replicas;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
-use highwater_client::Client;
-use highwater_client::admin::{ConfigResource, LogDir, NodeMode, RemoteDetail};
+use highwater_client::admin::{ConfigResource, LogDir, NodeMode, NodeStatus, RemoteDetail};
+use highwater_client::{Broker, Client, Topic};
 use tokio::time::timeout;
 
 use self::causes::Symptoms;
 use self::faults::Faults;
+use crate::json::status::DiskStatus;
 use crate::remote::{BucketSummary, Remote};
 use crate::silence::{ANSWER_TIMEOUT, first_answer, silent_brokers};
 
@@ -36,6 +39,10 @@ const ENFORCE: &str = "security.enforce";
 const LISTS_WITHIN: Duration = Duration::from_secs(5);
 /// How long before a broker's certificate expires the health check starts to warn.
 pub const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// The warning for a cluster whose nodes do not all run the same release.
+pub const MIXED_RELEASES: &str = "the nodes run different releases";
+/// The advice that goes with [`MIXED_RELEASES`].
+pub const MIXED_RELEASES_ADVICE: &str = "That is expected during an upgrade: see `highwater cluster upgrade status`";
 
 /// The result of [`check`].
 #[derive(Clone, Default, Debug, serde::Serialize)]
@@ -48,6 +55,8 @@ pub struct Health {
     pub warnings: Vec<String>,
     /// The bucket, if a node has one.
     pub bucket: Option<BucketSummary>,
+    /// The disks of the nodes that have reported them.
+    pub disks: Vec<DiskStatus>,
 }
 
 /// One cause, with all that follows from it. It is displayed as one line.
@@ -105,6 +114,8 @@ pub enum Cause {
     SecondCluster,
     /// A broker lacks the memory for a record that it has to replicate.
     Memory,
+    /// A broker advertises an address that leads clients to another broker.
+    Address,
 }
 
 impl Problem {
@@ -144,8 +155,10 @@ async fn examine(client: &Client) -> Result<Health, String> {
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
 
-    let unfenced: Vec<i32> =
-        cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
+    // Clients get only these. The address of a fenced broker may belong to another one by now.
+    let listed: Vec<Broker> =
+        cluster.brokers.iter().filter(|broker| !cluster.fenced.contains(&broker.id)).cloned().collect();
+    let unfenced: Vec<i32> = listed.iter().map(|broker| broker.id).collect();
     let (
         nodes,
         node_faults,
@@ -164,7 +177,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
         second_cluster::problems(client, &cluster),
         silent_brokers(client, &cluster),
         first_answer(ANSWER_TIMEOUT, || async { Ok(admin.describe_quorum().await) }),
-        join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
+        join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id, &topics)))),
         subscriptions::warnings(&admin),
         dead_letters::warnings(&admin, unfenced.clone()),
         mirrors::warnings(&admin),
@@ -183,14 +196,19 @@ async fn examine(client: &Client) -> Result<Health, String> {
             free_bytes.entry(node.id).and_modify(|free| *free = node.free_bytes);
             warnings.extend(unusual_mode(node.id, node.mode));
         }
+        warnings.extend(mixed_releases(&nodes.nodes));
     }
 
     faults.of_progress = progress::problems(&node_faults);
     faults.of_progress.extend(second_clusters);
+    faults.of_progress.extend(addresses::shared(&listed));
+    warnings.extend(addresses::partly_loopback(&listed));
 
     let mut disks = Vec::new();
+    let mut disk_statuses = Vec::new();
     for broker in details.into_iter().flatten() {
         disks.extend(broker.disks);
+        disk_statuses.extend(broker.disk_statuses);
         warnings.extend(broker.warnings);
     }
     warnings.extend(two_replicas::warnings(&topics, cluster.brokers.len()));
@@ -201,9 +219,14 @@ async fn examine(client: &Client) -> Result<Health, String> {
 
     let cluster_id = cluster.cluster_id.clone();
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), disks, faults };
-    let mut health = Health { problems: symptoms.problems(), warnings, bucket: None };
+    let mut health = Health { problems: symptoms.problems(), warnings, bucket: None, disks: disk_statuses };
     bucket::examine(&mut health, &remote, &cluster_id, &free_bytes);
     Ok(health)
+}
+
+fn mixed_releases(nodes: &[NodeStatus]) -> Option<String> {
+    let releases: BTreeSet<&str> = nodes.iter().filter_map(|node| node.release.as_deref()).collect();
+    (releases.len() > 1).then(|| format!("{MIXED_RELEASES}. {MIXED_RELEASES_ADVICE}"))
 }
 
 fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
@@ -220,11 +243,13 @@ fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
 /// What one broker says about itself.
 struct BrokerDetails {
     disks: Vec<Problem>,
+    disk_statuses: Vec<DiskStatus>,
     warnings: Vec<String>,
 }
 
-/// Asks a broker about its disks and its warnings. What it does not report is skipped.
-async fn details(client: &Client, broker: i32) -> BrokerDetails {
+/// Asks a broker about its disks and its warnings. What it does not report is skipped. `topics` are those that
+/// the client may describe.
+async fn details(client: &Client, broker: i32, topics: &[Topic]) -> BrokerDetails {
     let admin = client.admin();
     let names = [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()];
     let entries = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
@@ -232,10 +257,11 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
         entries.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
 
     let mut disks = Vec::new();
+    let mut dirs = Vec::new();
     if let Some(floor) = settings.get(FREE_SPACE_FLOOR)
         && let Ok(floor) = floor.parse()
     {
-        let dirs = admin.describe_log_dirs(broker).await.unwrap_or_default();
+        dirs = admin.describe_log_dirs(broker).await.unwrap_or_default();
         disks = full_disks(broker, floor, &dirs);
     }
 
@@ -248,17 +274,20 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
     }
 
     // An older node asks all others before it answers, and one of them may be silent.
-    let (reported, waited) = tokio::join!(
+    let (measured, reported, waited) = tokio::join!(
+        disks::of_node(&admin, broker),
         timeout(ANSWER_TIMEOUT / 2, admin.node_warnings(broker)),
         timeout(ANSWER_TIMEOUT / 2, admin.stuck_flush(broker))
     );
+    let filling = measured.iter().filter(|disk| disk.needs_space);
+    warnings.extend(filling.map(|disk| disks::warning(broker, disk, &dirs, topics)));
     if let Ok(Ok(Some(waited))) = waited {
         disks.push(stuck_flush(broker, waited));
     }
     if let Ok(Ok(reported)) = reported {
         warnings.extend(reported);
     }
-    BrokerDetails { disks, warnings }
+    BrokerDetails { disks, disk_statuses: DiskStatus::of_node(broker, &measured), warnings }
 }
 
 fn stuck_flush(broker: i32, waited: Duration) -> Problem {

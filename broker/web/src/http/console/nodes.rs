@@ -1,15 +1,18 @@
 //! Nodes, and the moves of partitions between them.
 
 use highwater_client::admin::{ConfigResource, NodeChange};
+use highwater_common::health::disks;
 use highwater_common::json::console::{ClusterNode, Listener, Liveness, NodeList, Setting};
-use highwater_common::json::status::MoveStatus;
+use highwater_common::json::status::{DiskStatus, MoveStatus};
 use highwater_services::config::address::joined;
 use serde::Deserialize;
 
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, answer, required, topics};
 
 pub(super) async fn list(caller: Caller) -> Answer<NodeList> {
-    let found = caller.client().await?.admin().describe_nodes().await?;
+    let admin = caller.client().await?.admin();
+    let found = admin.describe_nodes().await?;
+    let disks = disks::of_nodes(&admin, &found.nodes).await;
     let image = caller.server.image();
     let nodes = found.nodes.iter().map(|node| {
         let listeners = image.brokers.get(&node.id).into_iter().flat_map(|broker| &broker.listeners);
@@ -27,6 +30,7 @@ pub(super) async fn list(caller: Caller) -> Answer<NodeList> {
             replicas: node.replicas,
             leaders: node.leaders,
             disk_bytes: node.disk_bytes,
+            disks: disks.get(&node.id).map(|disks| DiskStatus::of_node(node.id, disks)).unwrap_or_default(),
             report: node.into(),
         }
     });

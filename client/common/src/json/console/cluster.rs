@@ -6,7 +6,7 @@ use highwater_client::admin::Event;
 use serde::Serialize;
 
 use crate::health::Health;
-use crate::json::status::{EventStatus, MoveStatus, NodeReport};
+use crate::json::status::{DiskStatus, EventStatus, MoveStatus, NodeReport};
 
 /// The health of the cluster, and the node that has checked it.
 #[derive(Serialize)]
@@ -49,6 +49,8 @@ pub struct ClusterNode {
     pub leaders: usize,
     /// The size of the node's disk.
     pub disk_bytes: Option<i64>,
+    /// The node's disks, the data disk first. Empty if the node is down, or runs an older release.
+    pub disks: Vec<DiskStatus>,
     #[serde(flatten)]
     pub report: NodeReport,
 }
