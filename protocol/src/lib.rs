@@ -23,6 +23,7 @@ mod planted;
 pub mod queue;
 #[doc(hidden)]
 pub mod random;
+pub mod rebalance;
 pub mod records;
 pub mod scram;
 pub mod subscription;

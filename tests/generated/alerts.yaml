@@ -66,6 +66,22 @@ tests:
         exp_samples:
           - { labels: '{alertname="HighwaterJournalDiskNearlyFull",instance="a"}', value: 1 }
           - { labels: '{alertname="HighwaterDiskNearlyFull",instance="b"}', value: 1 }
+  # Tiered topics keep the disk of node a nearly full. That of node b is low on space, and that of node c is filling.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x10 }
+      - { series: 'highwater_disk_used_ratio{job="highwater",instance="a",kind="data"}', values: 0.97x10 }
+      - { series: 'highwater_disk_space_low{job="highwater",instance="a",kind="data"}', values: 0x10 }
+      - { series: 'highwater_disk_used_ratio{job="highwater",instance="b",kind="data"}', values: 0.92x10 }
+      - { series: 'highwater_disk_space_low{job="highwater",instance="b",kind="data"}', values: 1x10 }
+      - { series: 'highwater_disk_time_to_full_seconds{job="highwater",instance="b",kind="data"}', values: 90000x10 }
+      - { series: 'highwater_disk_time_to_full_seconds{job="highwater",instance="c",kind="data"}', values: 7200x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="HighwaterDiskSpaceLow",instance="b"}', value: 1 }
+          - { labels: '{alertname="HighwaterDiskFilling",instance="c"}', value: 1 }
   # A bucket fails after 20 minutes. The disk of a follower fills, and a bucket that cannot be asked is not also called foreign.
   - interval: 1m
     input_series:
@@ -185,6 +201,7 @@ tests:
       - { series: 'highwater_mirror_missed_offsets_total{job="highwater",instance="a"}', values: 0+1x30 }
       - { series: 'highwater_queue_dead_letters_total{job="highwater",instance="a"}', values: 0+1x30 }
       - { series: 'highwater_queue_unwritten_letters{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_consumergroup_recent_rebalances{job="highwater",instance="a"}', values: 4x30 }
       - { series: 'highwater_queue_dropped_total{job="highwater",instance="a",reason="age"}', values: 0+1x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -198,6 +215,7 @@ tests:
           - { labels: '{alertname="HighwaterDiskFillingWithoutUploads"}', value: 1 }
           - { labels: '{alertname="HighwaterRecordsLost"}', value: 1 }
           - { labels: '{alertname="HighwaterGroupBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterGroupRebalancing"}', value: 1 }
           - { labels: '{alertname="HighwaterGroupNeverCommitted"}', value: 1 }
           - { labels: '{alertname="HighwaterArchiveBehind"}', value: 1 }
           - { labels: '{alertname="HighwaterArchiveLostRecords"}', value: 1 }

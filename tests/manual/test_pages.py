@@ -43,7 +43,7 @@ from tests.harness.wait import poll, wait_for
 
 PAGES_IN_CLONE = ["README.md", "docs/start/tutorial.md"]
 QUICK_STARTS = [f"docs/start/{language}.md" for language in ("python", "java", "go", "nodejs")]
-PAGES = [*PAGES_IN_CLONE, "docs/operate/topics.md", "docs/operate/consumer-groups.md", *QUICK_STARTS]
+PAGES = [*PAGES_IN_CLONE, "docs/operate/topics.md", "docs/operate/keys.md", "docs/operate/consumer-groups.md", *QUICK_STARTS]
 IS_LONG = os.environ.get("TEST_SIZE") == "long"
 DEADLINE_SECONDS = 90
 BUILD_DEADLINE_SECONDS = 2 * 3600
@@ -216,6 +216,9 @@ def read_steps(page: Path) -> list[Step]:
 
 def output_pattern(shown: str, varies: bool) -> re.Pattern[str]:
     pattern = re.escape(squeeze(shown)).replace("…", ".*")
+    if squeeze(shown).endswith("\n…"):
+        # A last line with only an ellipsis stands for one or more lines.
+        pattern += "(?s:.*)"
     return re.compile(re.sub(r"\d+", r"\\d+", pattern) if varies else pattern)
 
 

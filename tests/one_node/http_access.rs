@@ -145,6 +145,7 @@ fn acls_decide_as_on_the_kafka_port() {
     let orders = http.with_password("orders", "secret");
     let reads = [READ, &format!("{READ}/0/value"), TAIL, "/v1/topics/t/search", "/v1/topics/missing/search"];
     reads.iter().for_each(|path| orders.get(path).fails(403, "highwater acl allow orders consume topic:"));
+    orders.get("/v1/topics/t/lookup?key=a").fails(403, "highwater acl allow orders consume topic:");
     node.logged("topic:missing");
     orders.post(WRITE, "{}").fails(403, "orders may not write to topic t");
     acl(&["allow", "orders", "read,write", "topic:t"]);
@@ -152,6 +153,7 @@ fn acls_decide_as_on_the_kafka_port() {
     orders.post(WRITE, r#"{"key":"a"}"#).json(200);
     assert_eq!(tail.next("message")["key"], "a");
     assert_eq!(orders.get("/v1/topics/t/search").found().keys(), "a");
+    assert_eq!(orders.get("/v1/topics/t/lookup?key=a").json(200)["records"][0]["key"], "a");
     acl(&["deny", "orders", "read", "topic:t"]);
     orders.post(WRITE, r#"{"key":"b"}"#).json(200);
     assert_eq!(tail.next("failure")["error"], "TOPIC_AUTHORIZATION_FAILED");

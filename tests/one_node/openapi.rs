@@ -347,6 +347,8 @@ fn the_answers_of_each_operation_fit_the_description() {
         api.call("GET", &format!("{READ}{rest}"), none(), status);
     }
 
+    api.call("GET", "/v1/topics/t/lookup?key=c-17", none(), 200);
+    api.call("GET", "/v1/topics/t/lookup?key=missing", none(), 200);
     let mut search = api.send("GET", "/v1/topics/t/search?max=4", &none(), 200);
     api.read_until(&mut search, "end");
     api.call("GET", "/v1/topics/t/search?direction=up", none(), 400);

@@ -246,6 +246,9 @@ fn records<A: Ask>() -> Vec<Question<A>> {
         about("delayed", ApiKey::DescribeLags, &[DESCRIBE_GROUP], |to, at| {
             to.ask(&DescribeLagsRequest { share_group: at.group.clone(), ..Default::default() });
         }),
+        question(ApiKey::DescribeRebalances, &[DESCRIBE_GROUP], |to, at| {
+            to.ask(&DescribeRebalancesRequest { group_id: at.group.clone() });
+        }),
         question(ApiKey::DescribeFailedRecords, &[DESCRIBE_GROUP], |to, at| {
             to.ask(&DescribeFailedRecordsRequest { group_id: at.group.clone(), max_bytes: 0 });
         }),
@@ -563,6 +566,7 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         }),
         question(ApiKey::DescribeIdentity, &[], |to, _| to.ask(&DescribeIdentityRequest::default())),
         question(ApiKey::EndSessions, &[ALTER_CLUSTER], |to, _| to.ask(&EndSessionsRequest::default())),
+        question(ApiKey::DescribeActivity, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeActivityRequest::default())),
         question(ApiKey::DescribeSizes, &[], |to, _| to.ask(&DescribeSizesRequest::default())),
         question(ApiKey::DescribeLoad, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeLoadRequest::default())),
         question(ApiKey::ImportUsers, &[ALTER_CLUSTER], |to, _| to.ask(&ImportUsersRequest::default())),

@@ -73,13 +73,21 @@ groups:
         annotations:
           summary: "The disk of the journal of node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
           description: "When it is full, the node rejects records. Make room in log.journal.dir, but leave the journal's folder alone."
-      - alert: HighwaterDiskFilling
-        expr: predict_linear(highwater_disk_free_bytes{job="<job>"}[1h], 6 * 3600) < 0
-        for: 30m
+      # The ratio alone would fire for tiered topics, which fill the disk and free space by themselves.
+      - alert: HighwaterDiskSpaceLow
+        expr: highwater_disk_used_ratio{job="<job>"} and highwater_disk_space_low{job="<job>"} == 1
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of node {{ $labels.instance }} will be full within 6 hours"
-          description: "Add space, or lower the retention of a topic: `highwater topic list --size` shows the largest."
+          summary: "The {{ $labels.kind }} disk of node {{ $labels.instance }} is {{ $value | humanizePercentage }} used"
+          description: "Add space, or lower the retention of a topic: `highwater cluster health` names the largest."
+      - alert: HighwaterDiskFilling
+        expr: highwater_disk_time_to_full_seconds{job="<job>"} < 6 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.kind }} disk of node {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          description: "Add space, or lower the retention of a topic: `highwater cluster health` names the largest."
       - alert: HighwaterPrefixNearLimit
         expr: max by (job, prefix) (highwater_prefix_disk_bytes{job="<job>"} / highwater_prefix_disk_max_bytes{job="<job>"}) >= 0.8 < 0.98
         for: 5m
@@ -179,6 +187,14 @@ groups:
         annotations:
           summary: "Group {{ or $labels.consumergroup `(hidden)` }} is {{ $value | humanizeDuration }} behind in {{ or $labels.topic `(hidden)` }}"
           description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      # The rebalances of a short deployment stop counting after 15 minutes, before the alert fires.
+      - alert: HighwaterGroupRebalancing
+        expr: max by (job, consumergroup) (highwater_consumergroup_recent_rebalances{job="<job>"}) > 2
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ or $labels.consumergroup `(hidden)` }} keeps rebalancing: {{ $value }} times in 15 minutes"
+          description: "Run `highwater group describe` with the group. It names the member that causes the rebalances."
       # By default, a consumer that hangs leaves its group after five minutes, and the metric ends with it.
       - alert: HighwaterGroupNeverCommitted
         expr: >-

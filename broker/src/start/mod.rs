@@ -280,6 +280,7 @@ async fn create_first_state(server: &Arc<Server>, tasks: &mut Tasks) {
     cluster_secret::create(server).await;
     tasks.push(tokio::spawn(cluster_secret::ensure(Arc::clone(server))));
     tasks.push(tokio::spawn(announce_changes(Arc::clone(server.node()), Arc::clone(server.cluster().notifiers()))));
+    tasks.push(tokio::spawn(highwater_services::events::rebalances::log_rebalances(Arc::clone(server.node()))));
     tasks.push(first_users::create(server).await);
     first_topics::create(server).await;
     warnings::log_unenforced(server);

@@ -9,10 +9,10 @@ use crate::connect;
 
 /// The headings of `highwater --help`, each with its commands.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Topics and records", &["topic", "topics", "produce", "consume", "group", "schema", "txn"]),
+    ("Topics and records", &["topic", "topics", "produce", "consume", "get", "group", "schema", "txn"]),
     ("Pipelines", &["subscription", "dead-letter", "archive", "sql"]),
     ("Run a node", &["dev", "serve", "health", "generate"]),
-    ("Operate a cluster", &["cluster", "partition", "apply", "export", "doctor", "bench"]),
+    ("Operate a cluster", &["cluster", "top", "partition", "apply", "export", "doctor", "bench"]),
     ("Security", &["certificates", "user", "user-group", "acl", "quota", "limit", "login", "logout", "whoami"]),
     ("Backup, migration and recovery", &["backup", "restore", "mirror", "inspect", "recover-cluster"]),
     ("Other", &["completion", "version"]),
@@ -31,6 +31,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("topic delete", &["orders"]),
     ("topic trim", &["orders --offset @-30d", "orders --offset end"]),
     ("topic offsets", &["orders", "orders --at @-1h"]),
+    ("topic hot", &["orders", "orders --last 1h --sample 200000"]),
     ("group list", &[""]),
     ("group describe", &["billing"]),
     ("group lag", &["", "billing --watch"]),
@@ -42,6 +43,7 @@ const EXAMPLES: &[(&str, &[&str])] = &[
     ("quota set", &["user:shop produce=10MiB"]),
     ("cluster health", &["", "--wait 60s"]),
     ("cluster config", &["", "--set log.retention.ms=3d"]),
+    ("top", &["", "-t orders", "--of-user billing --json"]),
     ("cluster drain", &["2 --wait"]),
     ("cluster undrain", &["2 --wait"]),
     ("cluster add", &["4=hw-4:9093 --wait"]),

@@ -25,10 +25,12 @@ mod confirm;
 mod connect;
 mod consume;
 mod dead_letter;
+mod decoding;
 mod doctor;
 mod failure;
 mod format;
 mod generate;
+mod get;
 mod group;
 mod help;
 mod input;
@@ -56,6 +58,7 @@ mod signals;
 #[cfg(feature = "archive")]
 mod sql;
 mod subscription;
+mod top;
 mod topic;
 mod topic_codecs;
 mod txn;
@@ -88,6 +91,8 @@ pub enum Verb {
     Produce(Box<produce::ProduceArguments>),
     /// Print records.
     Consume(Box<consume::ConsumeArguments>),
+    /// Print the newest record of a key or its history, or say why there is none.
+    Get(Box<get::GetArguments>),
     /// List consumer groups and share groups, show their lag, change, reset and delete them.
     #[command(subcommand)]
     Group(group::Group),
@@ -133,6 +138,8 @@ pub enum Verb {
     /// Show the nodes, settings and health of a cluster.
     #[command(subcommand)]
     Cluster(cluster::Cluster),
+    /// Show the busiest clients, topics and partitions, and which clients are rejected or throttled.
+    Top(top::TopArguments),
     /// List partitions, move them, and change their leaders.
     #[command(subcommand)]
     Partition(partition::Partition),
@@ -195,6 +202,7 @@ impl Verb {
             Self::Topics(arguments) => block_on(topic::list(arguments)),
             Self::Produce(arguments) => block_on(produce::run(*arguments)),
             Self::Consume(arguments) => block_on(consume::run(*arguments)),
+            Self::Get(arguments) => block_on(get::run(*arguments)),
             Self::Group(group) => block_on(group::run(group)),
             Self::Subscription(command) => block_on(subscription::run(*command)),
             Self::DeadLetter(command) => block_on(dead_letter::run(command)),
@@ -213,6 +221,7 @@ impl Verb {
             Self::Whoami(arguments) => block_on(whoami::run(arguments)),
             Self::Acl(acl) => block_on(acl::run(acl)),
             Self::Cluster(cluster) => block_on(cluster::run(cluster)),
+            Self::Top(arguments) => block_on(top::run(arguments)),
             Self::Partition(partition) => block_on(partition::run(partition)),
             Self::Quota(quota) => block_on(quota::run(quota)),
             Self::Limit(limit) => block_on(limit::run(limit)),

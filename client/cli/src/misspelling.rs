@@ -55,6 +55,8 @@ impl Named {
             Verb::Topic(Topic::Alter(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Delete(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Offsets(given)) => (&given.connect, Kind::Topic, given.topics.all()),
+            Verb::Get(given) => (&given.connect, Kind::Topic, only(&given.topic)),
+            Verb::Topic(Topic::Hot(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Topic(Topic::Trim(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Topic(Topic::AddPartitions(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Partition(Partition::List(given)) => (&given.connect, Kind::Topic, any(given.topic.as_ref())),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use highwater_client::admin::{
-    Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, ProblemCause, RecentUsage,
+    Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause, RecentUsage,
 };
 use highwater_common::json::status::{ActivityStatus, missing_activity};
 use highwater_common::units;
@@ -117,12 +117,12 @@ fn tables(activity: &Activity) -> String {
     }
     if !activity.topics.is_empty() {
         let rows: Vec<Vec<String>> =
-            activity.topics.iter().map(|(topic, usage)| with_usage(vec![topic.clone()], usage)).collect();
+            activity.topics.iter().map(|row| with_usage(vec![row.topic.clone()], &row.usage)).collect();
         tables.push(output::columns(&[["TOPIC"].as_slice(), &USAGE_COLUMNS].concat(), &rows));
     }
     if !activity.partitions.is_empty() {
         let mut rows = Vec::new();
-        for ((topic, partition), usage) in &activity.partitions {
+        for PartitionActivity { topic, partition, usage, .. } in &activity.partitions {
             let mut row = with_usage(vec![topic.clone(), partition.to_string()], usage);
             // Quotas throttle clients, not partitions.
             row.pop();

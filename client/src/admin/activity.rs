@@ -50,10 +50,10 @@ pub struct Activity {
     pub clients: Vec<ClientActivity>,
     /// The usage of all clients that are not listed.
     pub other_clients: RecentUsage,
-    /// The topics by name, the busiest first.
-    pub topics: Vec<(String, RecentUsage)>,
-    /// The partitions by topic and number, the busiest first.
-    pub partitions: Vec<((String, i32), RecentUsage)>,
+    /// The topics, the busiest first.
+    pub topics: Vec<TopicActivity>,
+    /// The partitions, the busiest first.
+    pub partitions: Vec<PartitionActivity>,
     /// The errors and the throttling of the last five minutes. Rejections and throttling come first.
     pub problems: Vec<ClientProblem>,
     /// The nodes whose activity is missing, each with the reason.
@@ -108,6 +108,28 @@ pub struct ClientActivity {
     /// The topic that the client uses most on its busiest node.
     pub topic: Option<String>,
     /// What the client has used.
+    pub usage: RecentUsage,
+}
+
+/// How much all clients have used a topic.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TopicActivity {
+    /// The topic's name.
+    pub topic: String,
+    /// The reads, writes and errors of the topic.
+    pub usage: RecentUsage,
+}
+
+/// How much all clients have used a partition.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PartitionActivity {
+    /// The topic's name.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The reads, writes and errors of the partition.
     pub usage: RecentUsage,
 }
 
@@ -261,8 +283,8 @@ fn merged(responses: Vec<DescribeActivityResponse>) -> Activity {
     Activity {
         clients: merged_clients(clients),
         other_clients,
-        topics: merged_usage(topics),
-        partitions: merged_usage(partitions),
+        topics: merged_usage(topics).map(|(topic, usage)| TopicActivity { topic, usage }).collect(),
+        partitions: merged_usage(partitions).map(|((topic, partition), usage)| PartitionActivity { topic, partition, usage }).collect(),
         problems: merged_problems(problems),
         unanswered: BTreeMap::new(),
     }
@@ -289,7 +311,7 @@ fn merged_clients(mut rows: Vec<ReportedClient>) -> Vec<ClientActivity> {
     clients
 }
 
-fn merged_usage<K: Ord>(rows: Vec<(K, ReportedUsage)>) -> Vec<(K, RecentUsage)> {
+fn merged_usage<K: Ord>(rows: Vec<(K, ReportedUsage)>) -> impl Iterator<Item = (K, RecentUsage)> {
     let mut sums: BTreeMap<K, RecentUsage> = BTreeMap::new();
     for (key, usage) in rows {
         sums.entry(key).or_default().include(RecentUsage::of(&usage));
@@ -297,7 +319,7 @@ fn merged_usage<K: Ord>(rows: Vec<(K, ReportedUsage)>) -> Vec<(K, RecentUsage)> 
 
     let mut sums: Vec<(K, RecentUsage)> = sums.into_iter().collect();
     sums.sort_by_key(|(_, usage)| Reverse(usage.weight));
-    sums
+    sums.into_iter()
 }
 
 fn merged_problems(rows: Vec<ReportedProblem>) -> Vec<ClientProblem> {

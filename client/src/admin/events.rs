@@ -221,7 +221,7 @@ impl Admin {
 
     /// Returns all nodes of the cluster, and refreshes their addresses in the client's metadata. If a node does not
     /// answer within a short timeout, the next one is asked.
-    async fn find_nodes(&self) -> Result<ClusterDescription> {
+    pub(super) async fn find_nodes(&self) -> Result<ClusterDescription> {
         // Each request goes to the next node.
         let refresh = || self.client.refresh_metadata(Some(&[]), false);
         if timeout(NODE_TIMEOUT, refresh()).await.is_err() {

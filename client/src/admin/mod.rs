@@ -1,9 +1,11 @@
 //! The admin client: topics, settings, offsets, groups, transactions, replicas, users, ACLs, and the cluster.
 
 mod acls;
+mod activity;
 mod change;
 mod cluster;
 pub(crate) mod configs;
+mod disks;
 pub(crate) mod epochs;
 mod events;
 mod failed_records;
@@ -20,6 +22,7 @@ mod offsets;
 mod partitions;
 mod prefix_limits;
 mod quotas;
+mod rebalances;
 mod remote_storage;
 mod restore;
 pub(crate) mod restore_operation;
@@ -44,12 +47,15 @@ pub use highwater_protocol::acl::{
 
 pub use highwater_protocol::acl_host::AclHost;
 pub use highwater_protocol::mirror::{CopyState, Severity};
+pub use highwater_protocol::rebalance::CauseKind;
 pub use highwater_protocol::scram::ImportOutcome;
 pub use highwater_protocol::subscription::DeliveryState;
 
+pub use activity::{Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause, RecentUsage, TopicActivity};
 pub use change::{ChangeMode, SettingChange};
 pub use cluster::{ClusterDescription, Downgrade, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, TopicConfigChanges};
+pub use disks::NodeDisk;
 pub use events::{Event, EventLevel, EventQuery, Events};
 pub use failed_records::FailedRecords;
 pub use groups::{CommittedOffset, GroupDescription, GroupEpochs, GroupListing, MemberDescription, MemberTarget};
@@ -64,6 +70,7 @@ pub use offsets::{ListedOffset, OffsetQuery};
 pub use partitions::{Reassignment, ReplicaEnd};
 pub use prefix_limits::PrefixLimit;
 pub use quotas::{Quota, QuotaChange, QuotaEntity};
+pub use rebalances::{CausingMember, Rebalance, RebalanceCause, RebalanceHistory};
 pub use remote_storage::{Backup, BucketOwner, NodeBucket, ReadFailure, RemoteDetail, RemotePartition, RemoteStorage};
 pub use restore::{
     BackupCheck, BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning,

@@ -106,6 +106,8 @@ const KEYS: &[Row] = &[
     (32019, "DescribeSizes", 0, 0, Some(0)),
     (32020, "DescribeLoad", 0, 0, Some(0)),
     (32021, "DescribeFailedRecords", 0, 0, Some(0)),
+    (32022, "DescribeActivity", 0, 0, Some(0)),
+    (32023, "DescribeRebalances", 0, 0, Some(0)),
 ];
 
 #[test]

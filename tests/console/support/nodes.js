@@ -57,6 +57,11 @@ async function serve(flags, environment = {}) {
     "127.0.0.1:0",
     "--http",
     "127.0.0.1:0",
+    // Other programs fill the disk of the tests.
+    "-D",
+    "disk.warning.percent=100",
+    "-D",
+    "disk.warning.ms=0",
     ...flags,
   ]);
   let log = "";

@@ -109,6 +109,8 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeSizes => plain(topics::sizes::describe) [Describe Topic];
     DescribeLoad => plain(cluster::load::describe) [Describe Cluster, Describe Group, Describe Topic];
     DescribeFailedRecords => plain(groups::failed_records::describe) [Describe Group, Describe Topic, Read Topic];
+    DescribeActivity => plain(cluster::activity::describe) [Describe Cluster, Describe Topic];
+    DescribeRebalances => plain(groups::rebalances::describe) [Describe Group];
 };
 
 /// Handles ApiVersions. The handler is in this file because its response lists the routes.

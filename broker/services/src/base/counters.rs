@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 
 use super::activity::{ActiveClient, Activity};
 use super::disk_load::DiskLoad;
+use super::disk_space::DiskSpace;
 use super::limits::{CLIENT_SOFTWARES, STUCK_FLUSH};
 use super::page::Page;
 use super::traffic::Traffic;
@@ -56,6 +57,7 @@ pub struct Metrics {
     pub traffic: Traffic,
     pub activity: Activity,
     pub disk_load: DiskLoad,
+    pub disk_space: DiskSpace,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
     compactions: AtomicU64,
@@ -133,6 +135,7 @@ impl Metrics {
             traffic: Traffic::default(),
             activity: Activity::default(),
             disk_load: DiskLoad::default(),
+            disk_space: DiskSpace::default(),
             cold_reads: AtomicU64::new(0),
             scrubbed_bytes: AtomicU64::new(0),
             compactions: AtomicU64::new(0),

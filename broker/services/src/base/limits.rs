@@ -66,6 +66,8 @@ pub const CONTROLLER_CHECK: Duration = Duration::from_millis(20);
 pub const IMAGE_CHECK: Duration = Duration::from_millis(1);
 /// How long a change may wait for the controller, if the request has no timeout of its own.
 pub const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
+/// Number of samples of a disk's space that a node keeps for its forecast: those of an hour.
+pub(crate) const DISK_SPACE_SAMPLES: usize = 720;
 /// The timeout for asking another node about its disk usage.
 pub const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// Number of client software names that metrics distinguish.

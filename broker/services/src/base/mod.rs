@@ -2,6 +2,7 @@
 //! configuration or a request.
 
 pub mod actions;
+pub mod activity;
 pub mod admission;
 pub mod backoff;
 pub mod broad_requests;
@@ -12,6 +13,7 @@ pub mod counters;
 pub mod descriptors;
 pub mod directory_locks;
 pub mod disk_load;
+pub mod disk_space;
 pub(crate) mod fetch_wakeups;
 pub mod flush_pacer;
 pub mod gathering;

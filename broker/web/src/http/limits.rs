@@ -121,5 +121,12 @@ pub(super) const TAIL_SKIP_TIME: Duration = Duration::from_secs(1);
 /// while it merges its partitions in timestamp order.
 pub(super) const SEARCHES: usize = 16;
 pub(super) const SEARCH_MATCH_BYTES: usize = 8 << 20;
+/// How long the lookup of a key reads. It also stops after `LOOKUP_SCAN_BYTES` of decompressed batches.
+pub(super) const LOOKUP_TIME: Duration = Duration::from_secs(20);
+pub(super) const LOOKUP_SCAN_BYTES: usize = 1 << 30;
+/// How many partitions the lookup of a key reads at the same time.
+pub(super) const LOOKUP_FETCHES: usize = 2;
+/// The size of a key's records after which its lookup leaves out older ones.
+pub(super) const LOOKUP_MATCH_BYTES: usize = 1 << 20;
 /// How long a read or search over HTTP waits for tiered records to be downloaded from the bucket.
 pub(super) const HTTP_BUCKET_WAIT: Duration = Duration::from_secs(60);

@@ -8,7 +8,7 @@ use axum::response::IntoResponse;
 use axum::routing::{MethodFilter, MethodRouter, on};
 
 use super::events::TAIL;
-use super::records::{produce, read, search, tail};
+use super::records::{lookup, produce, read, search, tail};
 use super::{Port, queues, session, sso, ticket};
 
 const OPENAPI: &str = include_str!("openapi.json");
@@ -28,6 +28,7 @@ fn all() -> Vec<HttpRoute> {
         route(Method::GET, "/v1/topics/{topic}/partitions/{partition}/records", read::records),
         route(Method::GET, "/v1/topics/{topic}/partitions/{partition}/records/{offset}/value", read::value),
         route(Method::GET, "/v1/topics/{topic}/search", search::search),
+        route(Method::GET, "/v1/topics/{topic}/lookup", lookup::lookup),
         route(Method::GET, TAIL, tail::tail),
         route(Method::GET, "/v1/queues/{group}", queues::depth::depth),
         route(Method::POST, "/v1/queues/{group}/receive", queues::receive::receive),

@@ -14,8 +14,9 @@ use super::lag::escape_label;
 
 /// The labels that everybody may see, because their values are fixed words or node ids. Every other label counts as a
 /// name that may be private.
-const PUBLIC_LABELS: [&str; 15] = [
+const PUBLIC_LABELS: [&str; 16] = [
     "api",
+    "error",
     "kind",
     "le",
     "login",
@@ -168,6 +169,7 @@ impl Merge {
             "highwater_partition_serving"
             | "highwater_tls_certificate_expiry_seconds"
             | "kafka_topic_partition_leader_is_preferred" => Self::Min,
+            "highwater_consumergroup_recent_rebalances" => Self::Max,
             "highwater_mirror_partition_state" | "kafka_topic_partition_under_replicated_partition" => Self::Max,
             "highwater_client_software" | "kafka_consumergroup_current_offset_sum" | "kafka_topic_partition_leader" => {
                 Self::Omit

@@ -10,6 +10,7 @@ use highwater_features::server::Server;
 use highwater_kafka::api::groups::lag::{Lags, offset_position, queue_positions};
 use highwater_node::Lag;
 use highwater_services::base::page::Page;
+pub(super) use highwater_services::base::page::escape_label;
 
 use super::coordinators::Coordinated;
 use super::limits::{LAG_TIME, PEER_LAG_WAIT};
@@ -178,9 +179,4 @@ fn write_without_commit(page: &mut Page, topics: &BTreeMap<String, i64>) {
     for (labels, records) in topics {
         page.sample(name, labels, *records);
     }
-}
-
-/// Escapes a label's value for Prometheus.
-pub(super) fn escape_label(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -11,6 +11,7 @@ mod mirrors;
 mod prefix_limits;
 mod process;
 mod queues;
+mod rebalances;
 mod remote;
 mod transactions;
 mod viewer;
@@ -86,6 +87,7 @@ fn text(server: &Server, coordinated: &Coordinated, lags: &Lags, sees_all: bool)
     write_partitions(&mut page, server);
     server.telemetry().metrics().traffic.write(&mut page, server.node());
     lag::write(&mut page, server, coordinated, lags);
+    rebalances::write(&mut page, &coordinated.groups);
     queues::write(&mut page, server);
     remote::write(&mut page, server);
     mirrors::write(&mut page, server);

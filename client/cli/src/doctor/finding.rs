@@ -32,6 +32,7 @@ pub(super) enum Check {
     Bucket,
     Group,
     Members,
+    Rebalances,
     Offsets,
     DeadLetters,
 }
@@ -57,6 +58,7 @@ impl Check {
             Self::Bucket => "bucket",
             Self::Group => "group",
             Self::Members => "members",
+            Self::Rebalances => "rebalances",
             Self::Offsets => "offsets",
             Self::DeadLetters => "letters",
         }

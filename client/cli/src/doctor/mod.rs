@@ -8,6 +8,7 @@ mod brokers;
 mod bucket;
 mod finding;
 mod group;
+mod rebalances;
 mod share_group;
 mod topic;
 

@@ -5,11 +5,13 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_common::json::command_line::Decoding;
+use highwater_common::json::api::UnreadPartition;
 use highwater_common::keys::limits::SAMPLE_RECORDS;
 use highwater_common::keys::{HotKey, PartitionLoad, TopicLoad, topic_load};
 use highwater_common::{units, wording};
 use highwater_protocol::records::record::Record;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
 use crate::connect::Connect;
 use crate::decoding::{OptionalDecoder, consumer_record};
@@ -159,33 +161,79 @@ fn print_keys(load: &TopicLoad, keys: &[(&HotKey, KeyText)]) -> Result<(), Failu
     output::table(&["SHARE", "RECORDS", "SIZE", "PARTITIONS", "KEY"], &rows)
 }
 
-fn object(arguments: &HotArguments, load: &TopicLoad, keys: &[(&HotKey, KeyText)]) -> Value {
-    let mut partitions = Vec::new();
-    for partition in &load.partitions {
-        partitions.push(json!({
-            "partition": partition.partition, "leader": partition.leader, "share": partition.share,
-            "records_per_second": rate(arguments, partition), "recent": partition.recent, "total": partition.total,
-        }));
-    }
+/// The output of `topic hot --json`.
+#[derive(Serialize)]
+struct LoadObject<'a> {
+    topic: &'a str,
+    period_seconds: u64,
+    /// Whether no partition has a recent record, so that the shares describe all records.
+    idle: bool,
+    /// How many times the average load the busiest partition has.
+    skew: Option<f64>,
+    partitions: Vec<PartitionObject>,
+    sampled_records: u64,
+    sampled_keys: usize,
+    keys: Vec<KeyObject<'a>>,
+    unread: &'a [UnreadPartition],
+}
 
-    let mut objects = Vec::new();
-    for (key, text) in keys {
-        let mut object = json!({
-            "share": key.share, "records": key.records, "bytes": key.bytes, "partitions": key.partitions,
-            "cut": key.is_cut,
-        });
-        match text {
-            KeyText::Null => object["key"] = Value::Null,
-            KeyText::Text(text) => object["key"] = json!(text),
-            KeyText::Decoded(json) => object["key"] = serde_json::from_str(json).unwrap_or_default(),
-            KeyText::Base64(text) => object["key_base64"] = json!(text),
-        }
-        objects.push(object);
-    }
+#[derive(Serialize)]
+struct PartitionObject {
+    partition: i32,
+    leader: i32,
+    share: f64,
+    records_per_second: f64,
+    recent: i64,
+    total: i64,
+}
 
-    json!({
-        "topic": arguments.topic.get(), "period_seconds": arguments.last.as_secs(), "idle": load.is_idle,
-        "skew": load.partitions.first().map(|busiest| skew(load, busiest)), "partitions": partitions,
-        "sampled_records": load.sampled, "sampled_keys": load.keys.len(), "keys": objects, "unread": load.unread,
-    })
+#[derive(Serialize)]
+struct KeyObject<'a> {
+    #[serde(flatten)]
+    key: KeyField<'a>,
+    /// Whether the key is longer than what is shown.
+    cut: bool,
+    share: f64,
+    records: u64,
+    bytes: u64,
+    partitions: &'a [i32],
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum KeyField<'a> {
+    Key(Value),
+    KeyBase64(&'a str),
+}
+
+fn object<'a>(arguments: &'a HotArguments, load: &'a TopicLoad, keys: &'a [(&HotKey, KeyText)]) -> LoadObject<'a> {
+    let partitions = load.partitions.iter().map(|partition| PartitionObject {
+        partition: partition.partition,
+        leader: partition.leader,
+        share: partition.share,
+        records_per_second: rate(arguments, partition),
+        recent: partition.recent,
+        total: partition.total,
+    });
+    LoadObject {
+        topic: arguments.topic.get(),
+        period_seconds: arguments.last.as_secs(),
+        idle: load.is_idle,
+        skew: load.partitions.first().map(|busiest| skew(load, busiest)),
+        partitions: partitions.collect(),
+        sampled_records: load.sampled,
+        sampled_keys: load.keys.len(),
+        keys: keys.iter().map(|(key, text)| key_object(key, text)).collect(),
+        unread: &load.unread,
+    }
+}
+
+fn key_object<'a>(key: &'a HotKey, text: &'a KeyText) -> KeyObject<'a> {
+    let field = match text {
+        KeyText::Null => KeyField::Key(Value::Null),
+        KeyText::Text(text) => KeyField::Key(text.as_str().into()),
+        KeyText::Decoded(json) => KeyField::Key(serde_json::from_str(json).unwrap_or_default()),
+        KeyText::Base64(text) => KeyField::KeyBase64(text),
+    };
+    KeyObject { key: field, cut: key.is_cut, share: key.share, records: key.records, bytes: key.bytes, partitions: &key.partitions }
 }

@@ -89,6 +89,8 @@ pub enum ApiKey {
     DescribeSizes = 32019,
     DescribeLoad = 32020,
     DescribeFailedRecords = 32021,
+    DescribeActivity = 32022,
+    DescribeRebalances = 32023,
 }
 
 impl ApiKey {
@@ -178,6 +180,8 @@ impl ApiKey {
         Self::DescribeSizes,
         Self::DescribeLoad,
         Self::DescribeFailedRecords,
+        Self::DescribeActivity,
+        Self::DescribeRebalances,
     ];
 
     /// Returns the API key with this number.
@@ -267,6 +271,8 @@ impl ApiKey {
             32019 => Some(Self::DescribeSizes),
             32020 => Some(Self::DescribeLoad),
             32021 => Some(Self::DescribeFailedRecords),
+            32022 => Some(Self::DescribeActivity),
+            32023 => Some(Self::DescribeRebalances),
             _ => None,
         }
     }
@@ -358,6 +364,8 @@ impl ApiKey {
             Self::DescribeSizes => "DescribeSizes",
             Self::DescribeLoad => "DescribeLoad",
             Self::DescribeFailedRecords => "DescribeFailedRecords",
+            Self::DescribeActivity => "DescribeActivity",
+            Self::DescribeRebalances => "DescribeRebalances",
         }
     }
 
@@ -448,6 +456,8 @@ impl ApiKey {
             Self::DescribeSizes => (0, 0),
             Self::DescribeLoad => (0, 0),
             Self::DescribeFailedRecords => (0, 0),
+            Self::DescribeActivity => (0, 0),
+            Self::DescribeRebalances => (0, 0),
         }
     }
 
@@ -538,6 +548,8 @@ impl ApiKey {
             Self::DescribeSizes => Some(0),
             Self::DescribeLoad => Some(0),
             Self::DescribeFailedRecords => Some(0),
+            Self::DescribeActivity => Some(0),
+            Self::DescribeRebalances => Some(0),
         }
     }
 }
@@ -633,6 +645,8 @@ macro_rules! with_all_messages {
             DescribeSizesRequest, DescribeSizesResponse, highwater;
             DescribeLoadRequest, DescribeLoadResponse, highwater;
             DescribeFailedRecordsRequest, DescribeFailedRecordsResponse, highwater;
+            DescribeActivityRequest, DescribeActivityResponse, highwater;
+            DescribeRebalancesRequest, DescribeRebalancesResponse, highwater;
         }
     };
 }

@@ -300,6 +300,35 @@ impl Message for AddPartitionsToTxnResponse {
         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
         self.write(writer, version)
     }
+    fn errors(&self) -> Vec<crate::message::ResponseError<'_>> {
+        let mut errors = Vec::new();
+        let place = crate::message::ResponseError::default();
+        let value = self;
+        if value.error_code != 0 {
+            errors.push(crate::message::ResponseError { code: value.error_code, ..place });
+        }
+        for value in value.results_by_transaction.iter() {
+            for value in value.topic_results.iter() {
+                let place = crate::message::ResponseError { topic: value.name.as_str(), ..place };
+                for value in value.results_by_partition.iter() {
+                    let place = crate::message::ResponseError { partition: Some(value.partition_index), ..place };
+                    if value.partition_error_code != 0 {
+                        errors.push(crate::message::ResponseError { code: value.partition_error_code, ..place });
+                    }
+                }
+            }
+        }
+        for value in value.results_by_topic_v3_and_below.iter() {
+            let place = crate::message::ResponseError { topic: value.name.as_str(), ..place };
+            for value in value.results_by_partition.iter() {
+                let place = crate::message::ResponseError { partition: Some(value.partition_index), ..place };
+                if value.partition_error_code != 0 {
+                    errors.push(crate::message::ResponseError { code: value.partition_error_code, ..place });
+                }
+            }
+        }
+        errors
+    }
     #[cfg(any(test, feature = "testing"))]
     fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
         Self::draw(chance, version)

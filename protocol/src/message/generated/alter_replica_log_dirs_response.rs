@@ -184,6 +184,21 @@ impl Message for AlterReplicaLogDirsResponse {
         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
         self.write(writer, version)
     }
+    fn errors(&self) -> Vec<crate::message::ResponseError<'_>> {
+        let mut errors = Vec::new();
+        let place = crate::message::ResponseError::default();
+        let value = self;
+        for value in value.results.iter() {
+            let place = crate::message::ResponseError { topic: value.topic_name.as_str(), ..place };
+            for value in value.partitions.iter() {
+                let place = crate::message::ResponseError { partition: Some(value.partition_index), ..place };
+                if value.error_code != 0 {
+                    errors.push(crate::message::ResponseError { code: value.error_code, ..place });
+                }
+            }
+        }
+        errors
+    }
     #[cfg(any(test, feature = "testing"))]
     fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
         Self::draw(chance, version)

@@ -166,6 +166,22 @@ impl Message for DeleteShareGroupOffsetsResponse {
         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
         self.write(writer, version)
     }
+    fn errors(&self) -> Vec<crate::message::ResponseError<'_>> {
+        let mut errors = Vec::new();
+        let place = crate::message::ResponseError::default();
+        let value = self;
+        if value.error_code != 0 {
+            errors.push(crate::message::ResponseError { code: value.error_code, ..place });
+        }
+        for value in value.responses.iter() {
+            let place =
+                crate::message::ResponseError { topic: value.topic_name.as_str(), topic_id: value.topic_id, ..place };
+            if value.error_code != 0 {
+                errors.push(crate::message::ResponseError { code: value.error_code, ..place });
+            }
+        }
+        errors
+    }
     #[cfg(any(test, feature = "testing"))]
     fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
         Self::draw(chance, version)

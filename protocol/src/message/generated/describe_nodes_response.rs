@@ -19,6 +19,7 @@ pub struct DescribeNodesResponse {
     pub moves: Vec<DescribedMove>,
     pub unusable_replicas: Vec<DescribedReplica>,
     pub faults: Vec<DescribedFault>,
+    pub disks: Vec<DescribedDisk>,
 }
 
 impl Default for DescribeNodesResponse {
@@ -37,6 +38,7 @@ impl Default for DescribeNodesResponse {
             moves: Default::default(),
             unusable_replicas: Default::default(),
             faults: Default::default(),
+            disks: Default::default(),
         }
     }
 }
@@ -65,6 +67,7 @@ impl DescribeNodesResponse {
                             inner.array(flexible, 10, |reader| DescribedReplica::read(reader, version))?
                     }
                     6 => value.faults = inner.array(flexible, 9, |reader| DescribedFault::read(reader, version))?,
+                    8 => value.disks = inner.array(flexible, 35, |reader| DescribedDisk::read(reader, version))?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -148,6 +151,15 @@ impl DescribeNodesResponse {
                     Ok(())
                 })?;
             }
+            if !(self.disks.is_empty()) {
+                tags.add(8, |inner| {
+                    inner.array_length(self.disks.len(), flexible)?;
+                    for element in &self.disks {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.warnings.is_empty()) {
@@ -171,6 +183,9 @@ impl DescribeNodesResponse {
         if !flexible && !(!self.is_unoptimized) {
             return Err(EncodeError::missing("is_unoptimized", version));
         }
+        if !flexible && !(self.disks.is_empty()) {
+            return Err(EncodeError::missing("disks", version));
+        }
         let _ = (flexible, version);
         Ok(())
     }
@@ -193,6 +208,7 @@ impl DescribeNodesResponse {
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
         value.unusable_replicas = chance.array(|chance| DescribedReplica::draw(chance, version));
         value.faults = chance.array(|chance| DescribedFault::draw(chance, version));
+        value.disks = chance.array(|chance| DescribedDisk::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -574,6 +590,89 @@ impl DescribedFault {
     }
 }
 
+/// `DescribedDisk`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedDisk {
+    pub kind: String,
+    pub path: String,
+    pub total_bytes: i64,
+    pub used_bytes: i64,
+    pub free_bytes: i64,
+    pub time_to_full_ms: i64,
+    pub needs_space: bool,
+}
+
+impl Default for DescribedDisk {
+    fn default() -> Self {
+        Self {
+            kind: Default::default(),
+            path: Default::default(),
+            total_bytes: Default::default(),
+            used_bytes: Default::default(),
+            free_bytes: Default::default(),
+            time_to_full_ms: -1,
+            needs_space: Default::default(),
+        }
+    }
+}
+
+impl DescribedDisk {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.kind = reader.string(flexible)?;
+        value.path = reader.string(flexible)?;
+        value.total_bytes = reader.i64()?;
+        value.used_bytes = reader.i64()?;
+        value.free_bytes = reader.i64()?;
+        value.time_to_full_ms = reader.i64()?;
+        value.needs_space = reader.bool()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.kind, flexible)?;
+        writer.string(&self.path, flexible)?;
+        writer.i64(self.total_bytes);
+        writer.i64(self.used_bytes);
+        writer.i64(self.free_bytes);
+        writer.i64(self.time_to_full_ms);
+        writer.bool(self.needs_space);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedDisk {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.kind = chance.string();
+        value.path = chance.string();
+        value.total_bytes = chance.i64();
+        value.used_bytes = chance.i64();
+        value.free_bytes = chance.i64();
+        value.time_to_full_ms = chance.i64();
+        value.needs_space = chance.bool();
+        let _ = (&chance, version);
+        value
+    }
+}
+
 impl Message for DescribeNodesResponse {
     const KEY: ApiKey = ApiKey::DescribeNodes;
     fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
@@ -583,6 +682,15 @@ impl Message for DescribeNodesResponse {
     fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
         self.write(writer, version)
+    }
+    fn errors(&self) -> Vec<crate::message::ResponseError<'_>> {
+        let mut errors = Vec::new();
+        let place = crate::message::ResponseError::default();
+        let value = self;
+        if value.error_code != 0 {
+            errors.push(crate::message::ResponseError { code: value.error_code, ..place });
+        }
+        errors
     }
     #[cfg(any(test, feature = "testing"))]
     fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {

@@ -1,5 +1,6 @@
 //! Requests about the cluster and its nodes, and about where partitions are.
 
+pub(crate) mod activity;
 mod capacity_warnings;
 pub(crate) mod describe;
 pub(crate) mod elections;

@@ -23,3 +23,5 @@ pub(super) const LETTER_PREVIEW_BYTES: usize = 4096;
 pub(super) const LETTER_READ_TIME: Duration = Duration::from_secs(5);
 /// How long one request of the console may spend resending dead letters.
 pub(super) const RESEND_TIME: Duration = Duration::from_secs(30);
+/// How many clients, topics, partitions and problems the view of recent activity lists.
+pub(super) const TOP_ROWS: usize = 100;

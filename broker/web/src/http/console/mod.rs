@@ -19,6 +19,7 @@ mod mirrors;
 mod nodes;
 mod progress;
 mod subscriptions;
+mod top;
 mod topics;
 mod transactions;
 
@@ -50,6 +51,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/health", get(cluster::health))
         .route("/allowed", get(allowed::overview))
         .route("/subject", get(allowed::subject))
+        .route("/top", get(top::describe))
         .route("/history", get(history::of_cluster))
         .route("/nodes", get(nodes::list))
         .route("/node", get(nodes::settings))

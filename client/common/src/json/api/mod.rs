@@ -5,12 +5,14 @@
 
 mod access;
 mod error;
+mod keys;
 mod queues;
 mod records;
 mod registry;
 
 pub use access::*;
 pub use error::*;
+pub use keys::*;
 pub use queues::*;
 pub use records::*;
 pub use registry::*;

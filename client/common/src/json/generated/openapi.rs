@@ -26,6 +26,15 @@ struct Page<'a> {
     trailer: api::PageTrailer,
 }
 
+/// The newest committed records of a key, newest first.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "the route writes each record, and then the trailer")]
+struct Lookup<'a> {
+    records: Vec<RecordObject<'a>>,
+    #[serde(flatten)]
+    trailer: api::LookupTrailer,
+}
+
 /// The records that a receive has locked.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "the route writes each record as it arrives, and then the trailer")]
@@ -37,6 +46,7 @@ struct Received<'a> {
 
 /// Adds each type that a path refers to. The types of their fields follow.
 fn add_responses(generator: &mut SchemaGenerator) {
+    generator.subschema_for::<Lookup<'_>>();
     generator.subschema_for::<Page<'_>>();
     generator.subschema_for::<Received<'_>>();
     generator.subschema_for::<SignOnOffer>();

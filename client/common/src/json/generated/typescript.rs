@@ -45,6 +45,7 @@ struct Answers {
     subject: console::SubjectAccess,
     subscription: console::SubscriptionDetails,
     subscriptions: console::SubscriptionList,
+    top: crate::json::status::ActivityStatus,
     topics: console::TopicList,
     transaction: console::TransactionDetails,
     transactions: console::TransactionList,
@@ -57,6 +58,7 @@ struct Answers {
 fn add_responses(generator: &mut SchemaGenerator) {
     generator.subschema_for::<Answers>();
     generator.subschema_for::<SignOnOffer>();
+    generator.subschema_for::<api::LookupTrailer>();
     generator.subschema_for::<api::SearchProgress>();
     generator.subschema_for::<api::Session>();
     generator.subschema_for::<console::Lag>();

@@ -105,11 +105,11 @@ pub fn missing_activity(activity: &Activity) -> Vec<String> {
 impl From<&Activity> for ActivityStatus {
     fn from(activity: &Activity) -> Self {
         let topics = activity.topics.iter();
-        let topics = topics.map(|(topic, usage)| TopicUsageStatus { topic: topic.clone(), usage: usage.into() });
-        let partitions = activity.partitions.iter().map(|((topic, partition), usage)| PartitionUsageStatus {
-            topic: topic.clone(),
-            partition: *partition,
-            usage: usage.into(),
+        let topics = topics.map(|row| TopicUsageStatus { topic: row.topic.clone(), usage: UsageStatus::from(&row.usage) });
+        let partitions = activity.partitions.iter().map(|row| PartitionUsageStatus {
+            topic: row.topic.clone(),
+            partition: row.partition,
+            usage: UsageStatus::from(&row.usage),
         });
         Self {
             clients: activity.clients.iter().map(ClientUsageStatus::from).collect(),

@@ -6,19 +6,23 @@
 //! [`OffsetText`](super::OffsetText) for the console.
 
 mod access;
+mod activity;
 mod bucket;
 mod cluster;
 mod groups;
 mod mirrors;
+mod rebalances;
 mod settings;
 #[cfg(test)]
 mod tests;
 mod topics;
 
 pub use access::*;
+pub use activity::*;
 pub use bucket::*;
 pub use cluster::*;
 pub use groups::*;
 pub use mirrors::*;
+pub use rebalances::*;
 pub use settings::*;
 pub use topics::*;
