@@ -10,8 +10,6 @@ pub mod capacity;
 pub mod coordinator_record;
 pub mod error;
 pub mod error_code;
-#[cfg(feature = "filter")]
-pub mod filter;
 pub mod frame;
 pub mod ids;
 pub mod limit;

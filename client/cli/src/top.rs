@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use highwater_client::admin::{
-    Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause, RecentUsage,
+    Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause,
+    RecentUsage,
 };
 use highwater_common::json::status::{ActivityStatus, missing_activity};
 use highwater_common::units;

@@ -284,7 +284,9 @@ fn merged(responses: Vec<DescribeActivityResponse>) -> Activity {
         clients: merged_clients(clients),
         other_clients,
         topics: merged_usage(topics).map(|(topic, usage)| TopicActivity { topic, usage }).collect(),
-        partitions: merged_usage(partitions).map(|((topic, partition), usage)| PartitionActivity { topic, partition, usage }).collect(),
+        partitions: merged_usage(partitions)
+            .map(|((topic, partition), usage)| PartitionActivity { topic, partition, usage })
+            .collect(),
         problems: merged_problems(problems),
         unanswered: BTreeMap::new(),
     }

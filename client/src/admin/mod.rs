@@ -51,7 +51,10 @@ pub use highwater_protocol::rebalance::CauseKind;
 pub use highwater_protocol::scram::ImportOutcome;
 pub use highwater_protocol::subscription::DeliveryState;
 
-pub use activity::{Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause, RecentUsage, TopicActivity};
+pub use activity::{
+    Activity, ActivityQuery, ClientActivity, ClientIdentity, ClientProblem, PartitionActivity, ProblemCause,
+    RecentUsage, TopicActivity,
+};
 pub use change::{ChangeMode, SettingChange};
 pub use cluster::{ClusterDescription, Downgrade, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, TopicConfigChanges};

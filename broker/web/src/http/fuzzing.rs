@@ -4,7 +4,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
 use highwater_common::position::Position;
-use highwater_protocol::filter::Comparison;
+use highwater_filter::Comparison;
 use highwater_protocol::records::record::Record;
 
 use super::body::{encoding, inflate};

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use highwater_client::ConsumerRecord;
 use highwater_common::json::command_line::Decoding;
-use highwater_protocol::filter::Filter;
+use highwater_filter::Filter;
 use highwater_protocol::records::record::Record;
 
 use crate::failure::Failure;

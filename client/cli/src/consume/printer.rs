@@ -5,7 +5,7 @@ use highwater_client::{Client, ConsumerRecord};
 use highwater_common::json::command_line::{self, Decoding};
 use highwater_common::record::CliRecord;
 use highwater_common::wording;
-use highwater_protocol::filter::Filter;
+use highwater_filter::Filter;
 
 use super::{ConsumeArguments, Output, conditions};
 use crate::decoding::{decode_part, names_schema};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use highwater_common::json::command_line::Decoding;
 use highwater_common::json::api::UnreadPartition;
+use highwater_common::json::command_line::Decoding;
 use highwater_common::keys::limits::SAMPLE_RECORDS;
 use highwater_common::keys::{HotKey, PartitionLoad, TopicLoad, topic_load};
 use highwater_common::{units, wording};
@@ -235,5 +235,12 @@ fn key_object<'a>(key: &'a HotKey, text: &'a KeyText) -> KeyObject<'a> {
         KeyText::Decoded(json) => KeyField::Key(serde_json::from_str(json).unwrap_or_default()),
         KeyText::Base64(text) => KeyField::KeyBase64(text),
     };
-    KeyObject { key: field, cut: key.is_cut, share: key.share, records: key.records, bytes: key.bytes, partitions: &key.partitions }
+    KeyObject {
+        key: field,
+        cut: key.is_cut,
+        share: key.share,
+        records: key.records,
+        bytes: key.bytes,
+        partitions: &key.partitions,
+    }
 }

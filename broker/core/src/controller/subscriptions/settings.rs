@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use highwater_protocol::filter::{CONDITIONS, Filter, KINDS};
+use highwater_filter::{CONDITIONS, Filter, KINDS};
 use http::{HeaderName, HeaderValue, Uri};
 
 use super::endpoint::{SigningKey, parse_header, parse_url};

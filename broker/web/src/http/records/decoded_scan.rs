@@ -5,7 +5,7 @@ use std::ops::Range;
 use highwater_common::json::http::{DecodedRecord, Format};
 use highwater_features::record_schemas::limits::DECODING_BYTES;
 use highwater_features::record_schemas::{Decoder, SchemaIds};
-use highwater_protocol::filter::Filter;
+use highwater_filter::Filter;
 
 use super::reader::Chunk;
 use super::scan::{Scan, ScanDirection, Scanned};

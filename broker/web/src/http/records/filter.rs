@@ -1,6 +1,6 @@
 //! The parameters that say which records a read, a search or a tail returns.
 
-use highwater_protocol::filter::{CONDITIONS, Filter, KINDS};
+use highwater_filter::{CONDITIONS, Filter, KINDS};
 
 use crate::http::error::HttpError;
 use crate::http::extract::Query;

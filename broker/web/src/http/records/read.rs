@@ -10,8 +10,8 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use highwater_common::json::api::PageTrailer;
 use highwater_common::position::Position;
+use highwater_filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::filter::Filter;
 use highwater_protocol::records::memory::UNRESERVED_BYTES;
 use tokio::time::Instant;
 

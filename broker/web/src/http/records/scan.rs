@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use highwater_features::record_schemas::reserve_for_json;
+use highwater_filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::filter::Filter;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::decompress;
 use highwater_protocol::records::record::{Record, records};

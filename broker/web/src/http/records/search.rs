@@ -13,8 +13,8 @@ use axum::response::Response;
 use highwater_common::json::api::{SearchEnd, SearchEndReason, SearchProgress};
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
+use highwater_filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::filter::Filter;
 use highwater_services::base::limits::WRITE_STALL;
 use highwater_services::base::platform;
 

@@ -105,7 +105,8 @@ pub fn missing_activity(activity: &Activity) -> Vec<String> {
 impl From<&Activity> for ActivityStatus {
     fn from(activity: &Activity) -> Self {
         let topics = activity.topics.iter();
-        let topics = topics.map(|row| TopicUsageStatus { topic: row.topic.clone(), usage: UsageStatus::from(&row.usage) });
+        let topics =
+            topics.map(|row| TopicUsageStatus { topic: row.topic.clone(), usage: UsageStatus::from(&row.usage) });
         let partitions = activity.partitions.iter().map(|row| PartitionUsageStatus {
             topic: row.topic.clone(),
             partition: row.partition,

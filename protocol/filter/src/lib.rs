@@ -2,10 +2,10 @@
 
 mod comparison;
 
+use highwater_protocol::records::record::{Header, Record};
 use memchr::memmem::Finder;
 
 pub use self::comparison::Comparison;
-use crate::records::record::{Header, Record};
 
 /// The kinds of conditions.
 pub const KINDS: &[&str] = &["text", "key", "header", "where"];
