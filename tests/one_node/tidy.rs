@@ -90,3 +90,32 @@ fn each_planted_bug_is_a_statement_of_its_own() {
     }
     assert!(switches > 100, "only {switches} switches were found");
 }
+
+/// Clients could describe and alter such a setting, and it would do nothing.
+#[test]
+fn every_declared_setting_is_read() {
+    let broker = Path::new(env!("CARGO_MANIFEST_DIR")).join("../broker");
+    let declared = broker.join("core/src/config/declared");
+    let mut files = sources(&broker);
+    files.retain(|file| file.components().any(|part| part.as_os_str() == "src"));
+    let texts: Vec<String> = files.iter().map(|file| std::fs::read_to_string(file).expect("text")).collect();
+
+    let mut checked = 0;
+    for (file, text) in files.iter().zip(&texts).filter(|(file, _)| file.starts_with(&declared)) {
+        // Settings that are known to have no effect are in inner modules, or in a plain list.
+        for line in text.lines().filter(|line| !line.starts_with("     ")) {
+            let Some((constant, rest)) = line.trim_start().split_once(": ") else { continue };
+            let Some((_, name)) = rest.split_once(" = \"") else { continue };
+            if constant.contains(char::is_lowercase) {
+                continue;
+            }
+
+            // A synonym, and a setting that is needed before the others are parsed, is read by its name.
+            let name = format!("\"{}\"", name.split('"').next().expect("a name"));
+            let is_read = texts.iter().any(|other| other != text && (other.contains(constant) || other.contains(&name)));
+            assert!(is_read, "nothing reads {constant} of {}: use it, or move it to no_effect.rs", file.display());
+            checked += 1;
+        }
+    }
+    assert!(checked > 100, "only {checked} settings were found");
+}
