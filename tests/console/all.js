@@ -5,6 +5,7 @@ import { testAccess } from "./access.js";
 import { testBackups } from "./backups.js";
 import { testFiles } from "./files.js";
 import { testGroups } from "./groups.js";
+import { testLayout } from "./layout.js";
 import { testMessages } from "./messages.js";
 import { testMirrors } from "./mirrors.js";
 import { testNodes } from "./nodes.js";
@@ -29,6 +30,7 @@ describe("the console", { concurrency: true }, () => {
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);
     testTopics(cluster[0]);
+    testLayout(cluster[0]);
     testMessages(cluster[0]);
     testSchemas(cluster[0]);
     testGroups(cluster[0]);

@@ -51,7 +51,11 @@ export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; thr
       cell: (topic) => <State {...topic} />,
     },
   ];
-  return <Table rows={topics} columns={columns} id={(topic) => topic.name} empty={empty} />;
+  return (
+    <div class="topics">
+      <Table rows={topics} columns={columns} id={(topic) => topic.name} empty={empty} />
+    </div>
+  );
 }
 
 async function create({ name = "", partitions, replicas, settings }: Values) {
