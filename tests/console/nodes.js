@@ -49,6 +49,9 @@ export function testNodes(nodes) {
     withPage(first, "events", async (page) => {
       await fill(page, { "Filter events": "topic:orders" });
       await see(row(page, "topic:orders"), "highwater-cli");
+      await fill(page, { "Filter events": "node 2" });
+      await see(row(page, "node is ready"), second.kafka);
+      assert.equal(await row(page, "node is ready").count(), 1);
     }));
 
   test("a node is drained, undrained and removed, each after a preview", () =>
@@ -79,6 +82,10 @@ export function testNodes(nodes) {
       await visit(page, "events");
       await row(page, "node removed").first().waitFor();
       await inspect(page, "events");
+      // Node 4 has left, so only the fields of other nodes' events name it.
+      await fill(page, { "Filter events": "node 4 " });
+      await eventually(async () => assert.equal(await row(page, "topics created").count(), 0));
+      await row(page, "node removed").first().waitFor();
     }));
 
   test("without a node, pages have a banner and what the others know", () =>

@@ -8,7 +8,15 @@ import { Answer, Badge, Card, Filter, Heading, Toggle } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 
 const isTrouble = ({ level }: ClusterEvent) => level.toLowerCase() !== "info";
-const fieldsOf = ({ fields }: ClusterEvent) => fields.map(([name, value]) => `${name}=${value}`);
+
+/** Whether an event has the text of a filter. "node 2" finds the events about node 2, and those that only it reports. */
+function isFound(filter: string, { message, fields, nodes }: ClusterEvent): boolean {
+  const texts = [message, ...fields.flatMap(([name, value]) => [`${name}=${value}`, `${name} ${value}`])];
+  const node = /^\s*node\s+(\d+)\s*$/i.exec(filter)?.[1];
+  if (!node) return matches(filter, ...texts);
+  const mention = new RegExp(`(node|broker|leader|controller|^from|^to)(_id)?[ =:]${node}(?!\\w|\\.\\d)`);
+  return `${nodes}` === node || texts.some((text) => mention.test(text));
+}
 
 function Message({ event }: { event: ClusterEvent }) {
   const level = event.level.toLowerCase();
@@ -37,8 +45,7 @@ export function EventsPage() {
   const events = useLoad("events");
   const [filter, setFilter] = useParameter("filter");
   const [trouble, setTrouble] = useParameter("warnings");
-  const isShown = (event: ClusterEvent) =>
-    (!trouble || isTrouble(event)) && matches(filter, event.message, ...fieldsOf(event));
+  const isShown = (event: ClusterEvent) => (!trouble || isTrouble(event)) && isFound(filter, event);
   return (
     <>
       <Heading title="Events" about="Elections, nodes that join and leave, and changes with the user who made them." />
