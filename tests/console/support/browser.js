@@ -80,6 +80,12 @@ export const button = (within, name) => within.getByRole("button", { name, exact
 export const row = (within, text) => within.getByRole("row").filter({ hasText: text });
 export const see = (within, text) => within.getByText(text).first().waitFor();
 
+/** Makes the page ask for all its data at once. */
+export const refresh = (page) => page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+
+/** Waits until an element has the keyboard's focus. */
+export const seeFocus = (element) => element.and(element.page().locator(":focus")).waitFor();
+
 /** Fills in fields by their labels. */
 export async function fill(within, values) {
   for (const [label, value] of Object.entries(values)) {

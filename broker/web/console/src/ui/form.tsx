@@ -86,6 +86,13 @@ export function Choice(props: FieldProps & { options: string[][]; onInput?: (val
   );
 }
 
+/** Focuses the first field of a dialog, or else its first button, unless the focus is on something that it shows. */
+function keepFocusIn(dialog: HTMLDialogElement) {
+  const shown = (selector: string) =>
+    [...dialog.querySelectorAll<HTMLElement>(selector)].find((control) => control.checkVisibility());
+  (shown(":focus") ?? shown("input, select, textarea") ?? shown("button"))?.focus();
+}
+
 type FormProps = Children & {
   /** The text of the button that submits. */
   verb: string;
@@ -101,7 +108,16 @@ type FormProps = Children & {
 export function Form({ verb, isDangerous, confirm, submit, cancel, cancelVerb = "Cancel", children }: FormProps) {
   const [state, setState] = useState<{ isBusy?: boolean; error?: string }>({});
   const [typed, setTyped] = useState("");
+  const element = useRef<HTMLFormElement>(null);
+  // The steps of a dialog are forms. When one comes or goes, the button that had the focus is no longer shown.
+  useLayoutEffect(() => {
+    const dialog = element.current?.closest("dialog");
+    const refocus = () => void setTimeout(() => dialog && keepFocusIn(dialog));
+    refocus();
+    return refocus;
+  }, []);
   const send = async (form: HTMLFormElement) => {
+    if (state.isBusy) return;
     setState({ isBusy: true });
     try {
       await submit(valuesOf(form));
@@ -112,6 +128,7 @@ export function Form({ verb, isDangerous, confirm, submit, cancel, cancelVerb = 
   };
   return (
     <form
+      ref={element}
       class="form"
       onInput={(event) => setTyped(valuesOf(event.currentTarget).confirm ?? "")}
       onSubmit={(event) => {
@@ -135,7 +152,9 @@ export function Form({ verb, isDangerous, confirm, submit, cancel, cancelVerb = 
         <button
           type="submit"
           class={isDangerous ? "danger" : "primary"}
-          disabled={state.isBusy || (confirm !== undefined && typed.trim() !== confirm.trim())}
+          // A disabled button would lose the focus.
+          aria-disabled={state.isBusy}
+          disabled={confirm !== undefined && typed.trim() !== confirm.trim()}
         >
           {verb}
         </button>
