@@ -1,5 +1,7 @@
 // Requests to the node that served the page. The types of its answers are in api.ts.
 
+import { explained } from "./codes";
+
 /** Events of `document`: the user has changed something; the node wants a login. */
 export const CHANGED = "highwater:changed";
 export const LOGGED_OUT = "highwater:logged-out";
@@ -29,7 +31,7 @@ export function messageOf(error: unknown): string {
   if (error instanceof TypeError || (error instanceof DOMException && error.name === "TimeoutError")) {
     return `The node at ${location.host} does not answer. Every other node of the cluster has a console, too.`;
   }
-  return error instanceof Error ? error.message : String(error);
+  return explained(error instanceof Error ? error.message : String(error));
 }
 
 /** Like `fetch`, but throws unless the node has accepted the request. */
