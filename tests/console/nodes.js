@@ -120,5 +120,8 @@ export function testNodes(nodes) {
       first.signal("SIGKILL");
       await see(page.getByRole("alert"), "does not answer");
       assert.equal(await row(page, "Node 3").count(), 1, "the last answer stays");
+      const colour = (element) => element.evaluate((one) => getComputedStyle(one).color);
+      const muted = await colour(row(page, "Node 1").locator("small"));
+      assert.equal(await colour(row(page, "Node 1").getByText("alive")), muted, "it is no longer green");
     }));
 }

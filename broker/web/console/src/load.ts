@@ -5,8 +5,8 @@ import type { Answers } from "./api";
 import { CHANGED, get, messageOf, Rejection } from "./request";
 import { type Query, queryText } from "./router";
 
-/** The last answer stays beside the error of a later request. */
-export type Loaded<T> = { data?: T; error?: string };
+/** The last answer stays beside the error of a later request. `time` is when that answer arrived, in ms. */
+export type Loaded<T> = { data?: T; time?: number; error?: string };
 
 /**
  * Asks again `everyMs` after each answer while the page is visible, and at once after the user has changed something.
@@ -36,7 +36,7 @@ export function useAddress<T>(address: string, everyMs = 5000, ifAbsent?: T): Lo
       request = new AbortController();
       const { signal } = request;
       const loaded = await get<T>(address, signal).then(
-        (data) => ({ data, error: undefined }),
+        (data) => ({ data, time: Date.now(), error: undefined }),
         (error) =>
           ifAbsent && error instanceof Rejection && error.status === 404
             ? { data: ifAbsent, error: undefined }

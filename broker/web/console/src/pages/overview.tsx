@@ -1,7 +1,7 @@
 // The first page: health with its reasons, the cluster in figures, and the last hour.
 
 import type { Group, Health, Problem, Sample, Subscription, Topic } from "../api";
-import { count, duration, number, size, sum, UNKNOWN } from "../format";
+import { count, duration, number, size, sum, time, UNKNOWN } from "../format";
 import { type Loaded, useLoad } from "../load";
 import { link } from "../router";
 import { useAllowed, useMay } from "../session";
@@ -87,12 +87,24 @@ function Verdict({ problems, warnings }: Pick<Health, "problems" | "warnings">) 
   );
 }
 
+/** Takes the place of the last verdict, which may no longer hold. */
+function UnknownHealth({ error = "", time: arrived }: Loaded<Health>) {
+  return (
+    <Notice>
+      <h2>Health is unknown</h2>
+      <Sentence text={error} />
+      {arrived && <p class="outdated">The last answer arrived at {time(arrived)}. This page may be out of date.</p>}
+    </Notice>
+  );
+}
+
 export function OverviewPage({ health }: { health: Loaded<Health> }) {
   const [allowed, seesCluster] = [useAllowed(), useMay("DESCRIBE")];
-  const nodes = useLoad(seesCluster && "nodes").data?.nodes;
-  const { topics: allTopics, time } = useLoad("topics").data ?? {};
+  const nodeList = useLoad(seesCluster && "nodes");
+  const nodes = health.error || nodeList.error ? undefined : nodeList.data?.nodes;
+  const { topics: allTopics, time: listedAt } = useLoad("topics").data ?? {};
   const topics = allTopics?.filter((topic) => !topic.is_internal);
-  const throughput = useThroughput(time, topics);
+  const throughput = useThroughput(listedAt, topics);
   const rateOf = ({ id }: Topic) => throughput.rates.get(id)?.records ?? 0;
   const busiest = topics?.filter(rateOf).sort((one, other) => rateOf(other) - rateOf(one)) ?? [];
   const internal = sum(allTopics ?? [], (topic) => (topic.is_internal ? topic.partitions : 0));
@@ -109,9 +121,13 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
   return (
     <>
       <Heading title="Overview" about={about} />
-      <Answer of={health}>
-        {(data) => <Verdict problems={data.problems} warnings={[...data.warnings, ...delayed]} />}
-      </Answer>
+      {health.error ? (
+        <UnknownHealth {...health} />
+      ) : (
+        <Answer of={health}>
+          {(data) => <Verdict problems={data.problems} warnings={[...data.warnings, ...delayed]} />}
+        </Answer>
+      )}
       <Figures
         of={{
           "Nodes alive": seesCluster && (nodes ? `${alive?.length} of ${nodes.length}` : UNKNOWN),
@@ -136,7 +152,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
           "Disk free": seesCluster && size(alive && sum(alive, (node) => node.free_bytes)),
         }}
       />
-      {health.data?.bucket && <BucketFigures {...health.data.bucket} />}
+      {health.data?.bucket && !health.error && <BucketFigures {...health.data.bucket} />}
       {samples && samples.length > 0 && (
         <>
           <div class="heading">

@@ -2,6 +2,8 @@
 
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect } from "preact/hooks";
+import { explained } from "../codes";
+import { time } from "../format";
 import type { Loaded } from "../load";
 import { link } from "../router";
 import { Icon } from "./icon";
@@ -77,17 +79,17 @@ export function Empty({ children }: Children) {
 
 /** Shows an answer with what is missing from it, or why there is none. */
 export function Answer<T extends object>(props: { of: Loaded<T>; children: (data: T) => ComponentChildren }) {
-  const { data, error } = props.of;
+  const { data, time: arrived, error } = props.of;
   const missing = (data as { missing?: string[] } | undefined)?.missing ?? [];
   return (
     <>
       {error && (
         <Notice>
           <Sentence text={error} />
-          {data && <p>This is the last answer that arrived.</p>}
+          {data && <p class="outdated">This is the last answer that arrived{arrived && `, at ${time(arrived)}`}.</p>}
         </Notice>
       )}
-      {missing.length > 0 && <Notice tone="warning">This page is incomplete: {missing.join("; ")}</Notice>}
+      {missing.length > 0 && <Notice tone="warning">This page is incomplete: {explained(missing.join("; "))}</Notice>}
       {data ? (
         <InDoubt.Provider value={!!error || missing.length > 0}>{props.children(data)}</InDoubt.Provider>
       ) : (
