@@ -114,6 +114,8 @@ export function testNodes(nodes) {
       });
       await visit(page, "topics/orders/partitions");
       await see(page, "node 3 is not in sync");
+      await visit(page, "groups/warehouse");
+      await see(page, "The lag history may be incomplete");
       await visit(page, "nodes");
       await see(row(page, "Node 3"), "silent");
 

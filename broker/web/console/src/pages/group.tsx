@@ -1,15 +1,15 @@
 // One group: its lag, partitions and members. A share group also has dead letters and settings.
 
-import type { GroupDetails, GroupPartition, Lag, Member } from "../api";
+import type { GroupDetails, GroupPartition, Member } from "../api";
 import { count, duration, number, numbered, UNKNOWN } from "../format";
-import { useLoad, useTrail } from "../load";
+import { useLoad } from "../load";
 import { send } from "../request";
 import { go, link } from "../router";
-import { Chart } from "../ui/chart";
 import { Action, Field, FormAction } from "../ui/form";
 import { Answer, Bar, Card, Figures, Heading, Name, Notice, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 import { GroupState, isArchive, lagOf } from "./groups";
+import { LagCharts } from "./lag";
 import { Letters } from "./letters";
 import { Reset } from "./reset";
 import { Settings } from "./settings";
@@ -43,21 +43,6 @@ export function NextRecords({ topic, partition, offset }: GroupPartition) {
     <a class="name" href={href} title="Show the records that the group reads next">
       {number(offset)}
     </a>
-  );
-}
-
-/** The nodes remember the last hour. The page adds finer points while it is open. */
-export function LagCharts({ group, partitions }: { group: string; partitions: GroupPartition[] }) {
-  const live = useTrail(partitions, lagOf);
-  const history = useLoad("lag-history", { group }, 30_000).data?.samples ?? [];
-  const earlier = history.filter(({ time }) => time < (live[0]?.[0] ?? Number.POSITIVE_INFINITY));
-  const trail = [...earlier.map((sample): [number, Lag] => [sample.time, sample]), ...live];
-  const times = trail.map(([at]) => at);
-  return (
-    <div class="grid">
-      <Chart title="Lag in records" times={times} values={trail.map(([, lag]) => lag.records)} unit="count" />
-      <Chart title="Lag in time" times={times} values={trail.map(([, lag]) => lag.ms)} unit="ms" />
-    </div>
   );
 }
 
