@@ -50,8 +50,33 @@ export function useParameter(name: string): [string, (value: string) => void] {
   const value = useRoute().query.get(name) ?? "";
   const set = (changed: string) => {
     const { path, query } = current();
-    history.replaceState(null, "", link(path, { ...Object.fromEntries(query), [name]: changed }));
+    history.replaceState(history.state, "", link(path, { ...Object.fromEntries(query), [name]: changed }));
     dispatchEvent(new HashChangeEvent("hashchange"));
   };
   return [value, set];
+}
+
+/** Returns what `keep` has stored with the current entry of the browser's history. */
+export function kept<T>(name: string): T | undefined {
+  return history.state?.[name];
+}
+
+/** Stores a part of the view with the current entry of the browser's history, so that Back and a reload find it. */
+export function keep(name: string, value: unknown) {
+  try {
+    history.replaceState({ ...history.state, [name]: value }, "");
+  } catch {
+    // Browsers limit how often a page may do this. The page works without it.
+  }
+}
+
+/** Like `useState`, for a value that survives Back and a reload. Without a name, it does not. */
+export function useKept<T>(name: string | undefined, initial: T): [T, (value: T) => void] {
+  const [state, setState] = useState<{ name?: string; value: T }>();
+  const set = (value: T) => {
+    if (name) keep(name, value);
+    setState({ name, value });
+  };
+  const own = state?.name === name ? state?.value : undefined;
+  return [(name ? kept<T>(name) : undefined) ?? own ?? initial, set];
 }

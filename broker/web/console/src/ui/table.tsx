@@ -1,8 +1,8 @@
 // A table that sorts, shows long lists in steps, and becomes a list of cards on a phone.
 
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
 import { number } from "../format";
+import { useKept } from "../router";
 import { Empty } from "./parts";
 
 /** Rows that are shown at first, and added by each click. */
@@ -43,15 +43,17 @@ export function numbers<T>(
 }
 
 export function Table<T>({ rows, columns, id, empty, isShort, sortedBy = "" }: Props<T>) {
-  const [order, setOrder] = useState({ title: sortedBy, sign: 1 });
-  const [limit, setLimit] = useState(isShort ? 5 : STEP);
+  // The first two titles tell the tables of a page apart. A short table is in a dialog, which does not survive a reload.
+  const name = isShort ? undefined : `table ${columns[0]?.title}, ${columns[1]?.title}`;
+  const [view, setView] = useKept(name, { sortedBy, sign: 1, limit: isShort ? 5 : STEP });
+  const { sign, limit } = view;
   if (rows.length === 0) return <Empty>{empty}</Empty>;
-  const key = columns.find((column) => column.title === order.title)?.sort;
-  const sorted = key ? rows.toSorted((one, other) => order.sign * compare(key(one), key(other))) : rows;
+  const key = columns.find((column) => column.title === view.sortedBy)?.sort;
+  const sorted = key ? rows.toSorted((one, other) => sign * compare(key(one), key(other))) : rows;
   const header = ({ title, sort, kind }: Column<T>) => {
-    const isChosen = title === order.title;
-    const direction = order.sign > 0 === (kind === "number") ? "descending" : "ascending";
-    const choose = () => setOrder({ title, sign: isChosen ? -order.sign : 1 });
+    const isChosen = title === view.sortedBy;
+    const direction = sign > 0 === (kind === "number") ? "descending" : "ascending";
+    const choose = () => setView({ sortedBy: title, sign: isChosen ? -sign : 1, limit });
     return (
       <th key={title} class={kind} aria-sort={isChosen ? direction : undefined}>
         {sort ? (
@@ -85,7 +87,7 @@ export function Table<T>({ rows, columns, id, empty, isShort, sortedBy = "" }: P
       {rows.length > limit && (
         <p class="more">
           {number(limit)} of {number(rows.length)} shown
-          <button type="button" onClick={() => setLimit(limit + STEP)}>
+          <button type="button" onClick={() => setView({ ...view, limit: limit + STEP })}>
             Show more
           </button>
         </p>
