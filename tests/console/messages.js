@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { button, eventually, fill, inspect, see, visit, withPage } from "./support/browser.js";
+import { button, eventually, fill, inspect, see, seeFocus, submit, visit, withPage } from "./support/browser.js";
 import { IS_LONG } from "./support/nodes.js";
 import { FIRST_ORDER, produce } from "./support/shop.js";
 
@@ -17,6 +17,11 @@ function seeOrders(page, expected) {
   const numberOf = (text) => Number(/order-(\d+)/.exec(text)?.[1]);
   return eventually(async () => assert.deepEqual((await records(page).allTextContents()).map(numberOf), expected));
 }
+
+/** Returns the time of an order in the browser's zone. */
+const timeOfOrder = (order) => new Date(FIRST_ORDER + order * 1000).toLocaleString("sv", { timeZone: "Europe/Berlin" });
+/** The same as a field takes it, which leaves out zero seconds. */
+const fieldTime = (order) => timeOfOrder(order).replace(" ", "T").replace(/:00$/, "");
 
 async function search(page, values) {
   await fill(page, values);
@@ -53,8 +58,7 @@ export function testMessages(node) {
       await seeOrders(page, range(594, 6, 1));
       await fill(page, { Partition: "2" });
       await seeOrders(page, [596, 599]);
-      const local = new Date(FIRST_ORDER + 589_000).toLocaleString("sv", { timeZone: "Europe/Berlin" });
-      await search(page, { Show: "From a time", Time: local.replace(" ", "T") });
+      await search(page, { Show: "From a time", Time: fieldTime(589) });
       await seeOrders(page, [590, 593, 596, 599]);
       await page.reload();
       await seeOrders(page, [590, 593, 596, 599]);
@@ -99,6 +103,94 @@ export function testMessages(node) {
       assert.equal(await page.getByLabel("JSON field 2").inputValue(), "price < 700");
       await inspect(page, "conditions");
     }));
+
+  test("times have their zone, a search ends at a time, and spaces around a pasted id do not count", () =>
+    withPage(node, "topics/orders", async (page) => {
+      await seeOrders(page, range(599, 50, -1));
+      assert.match(await page.locator("time").first().innerText(), new RegExp(`^${timeOfOrder(599)}.000 UTC\\+[12]$`));
+      await see(page.locator(".field-until"), "Europe/Berlin");
+      await search(page, { Until: fieldTime(70) });
+      await seeOrders(page, range(69, 50, -1));
+
+      await search(page, { Show: "From a time", Time: fieldTime(5) });
+      await seeOrders(page, range(5, 50, 1));
+      await inspect(page, "time-range");
+      await button(page, "Find more").click();
+      await seeOrders(page, range(5, 65, 1));
+      await button(page, "Export").waitFor();
+      assert.equal(await button(page, "Find more").count(), 0);
+
+      await search(page, { Contains: " order-6 " });
+      await seeOrders(page, [6, ...range(60, 10, 1)]);
+      await page.getByText("More filters").click();
+      await search(page, { Contains: "", "Key is": "customer-9 " });
+      await seeOrders(page, [9, 50]);
+    }));
+
+  test("while a topic is written, Export, Back and a reload have the records that were on the screen", async () => {
+    const write = (first, count) =>
+      produce(
+        node,
+        "ledger",
+        range(first, count, 1).map((one) => ({
+          partition: one % 2,
+          timestamp: FIRST_ORDER + one * 1000,
+          value: { order: `order-${one}` },
+        })),
+      );
+    const exportOrders = async (page) => {
+      const lines = (await download(page, button(page, "Export"))).trim().split("\n");
+      return lines.map((line) => Number(JSON.parse(line).value.order.slice("order-".length)));
+    };
+    await node.run("topic create ledger -p 2 -r 3");
+    await write(0, 120);
+    await withPage(node, "topics/ledger", async (page) => {
+      await button(page, "Find more").press("Enter");
+      const shown = range(119, 100, -1);
+      await seeOrders(page, shown);
+      await seeFocus(records(page).nth(49).getByRole("button"));
+      await write(120, 30);
+      assert.deepEqual(await exportOrders(page), shown);
+
+      await records(page).nth(80).getByRole("button").click();
+      const seeView = async () => {
+        await seeOrders(page, shown);
+        await see(records(page).nth(80), "partition 1, offset 19");
+        await see(page, "Press Search for current ones");
+      };
+      await page.reload();
+      await seeView();
+      await page.getByRole("link", { name: "Partitions" }).click();
+      await see(page, "High watermark");
+      await page.goBack();
+      await seeView();
+      assert.doesNotMatch(await page.evaluate(() => JSON.stringify(history.state)), /order-/);
+      await button(page, "Find more").click();
+      await seeOrders(page, range(119, 120, -1));
+
+      await node.run("topic trim ledger --offset 5 --yes");
+      assert.deepEqual(await exportOrders(page), range(119, 110, -1));
+      await see(page.getByRole("alert"), "The export lacks 10 records");
+      await page.reload();
+      await see(page, "without 10 records that the topic has deleted");
+      await button(page, "Search").click();
+      await seeOrders(page, range(149, 50, -1));
+
+      await fill(page, { Show: "Live" });
+      await see(page, "Waiting for records");
+      const dialog = await submit(page, "Produce", { Value: "order-150" });
+      await see(dialog, "Written to partition");
+      await seeFocus(button(dialog, "Produce"));
+      await button(dialog, "Done").press("Enter");
+      await seeFocus(button(page, "Produce"));
+      await records(page).getByRole("button").click();
+      await page.reload();
+      await see(page.locator("pre"), "order-150");
+      await button(page, "Continue").press("Enter");
+      await seeFocus(button(page, "Pause"));
+    });
+    await node.run("topic delete ledger --yes");
+  });
 
   test("numbers stay exact, what records hold stays text, and a large value is folded", async () => {
     const large = JSON.stringify(range(0, 100_000, 1).map((line) => ({ line, text: "twenty-eight letters of text" })));

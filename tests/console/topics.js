@@ -106,7 +106,7 @@ export function testTopics(node) {
       await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
       await row(page, "busy").waitFor();
       assert.match(await row(page, "busy").innerText(), /\s20\s+[\d.]+ (Ki)?B\/s/);
-      assert.match(await page.getByRole("figure").filter({ hasText: "Records written" }).innerText(), /\s20$/);
+      assert.match(await page.locator("figcaption", { hasText: "Records written" }).innerText(), /\s20$/);
       await inspect(page, "throughput");
       await page.unrouteAll({ behavior: "ignoreErrors" });
     });

@@ -45,15 +45,33 @@ export function duration(ms: Maybe<number>): string {
   return `${+(ms / length).toFixed(ms < 1 ? 2 : ms / length < 10 ? 1 : 0)} ${unit}`;
 }
 
-/** Formats a time in the browser's zone, as in 2026-11-24 12:00:00.250. */
-export function time(ms: number, hasMilliseconds = false): string {
+/** The name of the browser's time zone, as in Europe/Berlin. */
+export const ZONE_NAME = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Returns the browser's time zone at a time, as in UTC, UTC+1 or UTC-3:30. */
+export function zone(ms: number): string {
+  const ahead = -new Date(ms).getTimezoneOffset();
+  if (!ahead) return "UTC";
+  const hours = Math.floor(Math.abs(ahead) / 60);
+  const minutes = Math.floor(Math.abs(ahead) % 60);
+  return `UTC${ahead > 0 ? "+" : "-"}${hours}${minutes ? `:${String(minutes).padStart(2, "0")}` : ""}`;
+}
+
+/** Formats a time in the browser's zone without naming the zone, as in 2026-11-24 12:00:00.250. */
+export function localTime(ms: number, hasMilliseconds = false): string | undefined {
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
   // Producers may send any number as a timestamp.
-  if (ms < 0 || !(local.getUTCFullYear() <= 9999)) return String(ms);
+  if (ms < 0 || !(local.getUTCFullYear() <= 9999)) return undefined;
   return local
     .toISOString()
     .slice(0, hasMilliseconds ? 23 : 19)
     .replace("T", " ");
+}
+
+/** Formats a time in the browser's zone, as in 2026-11-24 12:00:00.250 UTC+1. */
+export function time(ms: number, hasMilliseconds = false): string {
+  const local = localTime(ms, hasMilliseconds);
+  return local ? `${local} ${zone(ms)}` : String(ms);
 }
 
 /** Turns one of Kafka's names, such as DESCRIBE_CONFIGS or PreparingRebalance, into plain words. */

@@ -1,17 +1,17 @@
 // The messages of a topic: a query, which is kept in the address, and what it finds.
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import type { Partition } from "../api";
-import { count, duration, number, size, time } from "../format";
+import { count, duration, localTime, number, size, time, ZONE_NAME } from "../format";
 import { CHANGED, messageOf } from "../request";
 import { go, link, useRoute } from "../router";
 import { useAllowed } from "../session";
 import { Choice, Field } from "../ui/form";
 import { Badge, Card, Empty, Notice } from "../ui/parts";
-import { type MessageQuery, queryOf, readAddress } from "./query";
-import { type Reading, recordId, useReading } from "./reading";
-import { RecordLine } from "./record";
-import { readEvents } from "./stream";
+import { type MessageQuery, queryOf, queryOfForm } from "./query";
+import { forgetReading, type Reading, useReading } from "./reading";
+import { type KafkaRecord, RecordLine } from "./record";
+import { recordId, reread } from "./reread";
 
 const STARTS = [
   ["", "Newest"],
@@ -26,7 +26,7 @@ const FORMS = [
   ["1", "As stored"],
 ];
 
-type Props = { topic: string; partitions: Partition[] };
+type Props = { topic: string; topicId: string; partitions: Partition[] };
 
 export function partitionChoices(partitions: number, none: string): string[][] {
   return [["", none], ...Array.from({ length: partitions }, (_, index) => [`${index}`, `${index}`])];
@@ -62,17 +62,13 @@ function QueryForm({
 }) {
   const [start, setStart] = useState(query.start ?? "");
   const at = start === query.start ? query.at : undefined;
-  const submit = (form: HTMLFormElement) => {
-    const { at = "", ...values } = queryOf(new FormData(form));
-    // With its zone, the address means the same time for everyone.
-    search({ ...values, at: values.start === "time" ? new Date(at).toISOString() : at.replace(/[\s,]/g, "") });
-  };
+  const local = (time?: string) => (time ? localTime(Date.parse(time), true) : undefined);
   return (
     <form
       class="card query"
       onSubmit={(event) => {
         event.preventDefault();
-        submit(event.currentTarget);
+        search(queryOfForm(event.currentTarget));
       }}
       onChange={({ target, currentTarget: form }) => {
         if (!(target instanceof HTMLSelectElement)) return;
@@ -89,8 +85,19 @@ function QueryForm({
             name="at"
             type="datetime-local"
             step="any"
-            initial={at ? time(Date.parse(at), true) : time(Date.now() - 600_000)}
+            initial={local(at) ?? localTime(Date.now() - 600_000)}
+            hint={ZONE_NAME}
             required
+          />
+        )}
+        {start !== "live" && (
+          <Field
+            label="Until"
+            name="until"
+            type="datetime-local"
+            step="any"
+            initial={local(query.until)}
+            hint={ZONE_NAME}
           />
         )}
         <Choice
@@ -130,37 +137,39 @@ function QueryForm({
   );
 }
 
-function status({ isLive, received, skipped, records, progress }: Reading): string {
+function status({ isLive, received, skipped, records, progress }: Reading, { until }: MessageQuery): string {
   const dropped = received - records.length + skipped;
   const parts = [count(received, "record"), dropped > 0 && `${number(dropped)} dropped from view`];
   if (progress && !isLive) {
     const { scanned, total, bytes, elapsed_ms } = progress;
-    parts.push(`${number(scanned)} of ${number(total)} scanned in ${duration(Math.max(1, elapsed_ms))}`);
+    // The total of the node may include records after the end time.
+    const ofTotal = until ? "" : ` of ${number(total)}`;
+    parts.push(`${number(scanned)}${ofTotal} scanned in ${duration(Math.max(1, elapsed_ms))}`);
     parts.push(elapsed_ms >= 100 && `${size((bytes * 1000) / elapsed_ms)}/s`);
   }
   return parts.filter(Boolean).join(" · ");
 }
 
-/** Saves what a search has found as one JSON object per line. The list has only previews, so it searches again. */
-async function save(topic: string, query: MessageQuery, max: number) {
-  const lines: string[] = [];
-  await readEvents(
-    readAddress(topic, query, { max, as: query.stored ? "" : "schema" }),
-    new AbortController().signal,
-    ({ event, data }) => {
-      if (event === "record" && data) lines.push(`${data.replace(/\n/g, " ")}\n`);
-      if (event === "failure" && data) throw new Error(JSON.parse(data).message);
-    },
-  );
-  const href = URL.createObjectURL(new Blob(lines, { type: "application/x-ndjson" }));
-  Object.assign(document.createElement("a"), { href, download: `${topic}.ndjson` }).click();
+function download(name: string, lines: string[]) {
+  const parts = lines.map((line) => `${line.replace(/\n/g, " ")}\n`);
+  const href = URL.createObjectURL(new Blob(parts, { type: "application/x-ndjson" }));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-function Results({ topic, query }: { topic: string; query: MessageQuery }) {
-  const reading = useReading(topic, query);
+const lacking = (records: number) => `${count(records, "record")} that the topic has deleted or cannot read now`;
+
+/** Saves the records of the list as one JSON object per line. The list has only previews, so it reads them again. */
+async function save(topic: string, query: MessageQuery, records: KafkaRecord[]) {
+  const lines = await reread(topic, query, records, { as: query.stored ? "" : "schema" });
+  if (lines.length > 0) download(`${topic}.ndjson`, lines);
+  if (lines.length < records.length) throw new Error(`The export lacks ${lacking(records.length - lines.length)}.`);
+}
+
+function Results({ topic, topicId, query }: { topic: string; topicId: string; query: MessageQuery }) {
+  const reading = useReading(topic, topicId, query);
   const [saveError, setSaveError] = useState("");
-  const { isLive, isRunning, records, cursor, failures } = reading;
+  const { isLive, isRunning, isRestored, records, cursor, failures } = reading;
   const error = reading.error ?? saveError;
   const undecoded = reading.undecoded + (reading.progress?.undecoded ?? 0);
   const hasFilter = query.text || query.key || query.where.length > 0;
@@ -170,12 +179,35 @@ function Results({ topic, query }: { topic: string; query: MessageQuery }) {
     </button>
   );
   const isWaiting = isLive && isRunning && cursor;
-  const nothing =
-    failures.size > 0 || cursor ? "No records were found in the part that was read." : "No records were found.";
-  const exportAll = () => save(topic, query, reading.received).catch((error) => setSaveError(messageOf(error)));
+  const isPartial = failures.size > 0 || cursor || !reading.progress;
+  const nothing = isPartial ? "No records were found in the part that was read." : "No records were found.";
+  const exportAll = () => {
+    setSaveError("");
+    save(topic, query, [...records]).catch((error) => setSaveError(messageOf(error)));
+  };
+
+  const list = useRef<HTMLOListElement>(null);
+  const summary = useRef<HTMLSpanElement>(null);
+  // The button disappears, so the focus goes to where the new records will begin.
+  const findMore = () => {
+    const last = list.current?.querySelector<HTMLElement>(":scope > :last-child > button");
+    (last ?? summary.current)?.focus({ preventScroll: true });
+    reading.run();
+  };
+  // The browser cannot restore the scroll position, because the list is empty at first.
+  useEffect(() => {
+    if (isRestored) list.current?.querySelector(".record:has(.record-details)")?.scrollIntoView({ block: "nearest" });
+  }, [isRestored]);
+
   return (
     <>
       {error && <Notice>{error}</Notice>}
+      {isRestored && (
+        <Notice tone={reading.lost > 0 ? "warning" : "plain"}>
+          These are the results of {time(reading.foundAt)}
+          {reading.lost > 0 && `, without ${lacking(reading.lost)}`}. Press Search for current ones.
+        </Notice>
+      )}
       {failures.size > 0 && (
         <Notice tone="warning">Some partitions are missing: {[...failures.values()].join("; ")}</Notice>
       )}
@@ -190,12 +222,14 @@ function Results({ topic, query }: { topic: string; query: MessageQuery }) {
                 {isWaiting ? "live" : isRunning ? "connecting" : "paused"}
               </Badge>
             )}
-            <span class="muted status">{status(reading)}</span>
+            <span ref={summary} class="muted status" tabIndex={-1}>
+              {status(reading, query)}
+            </span>
           </span>
           <div class="buttons">
-            {isRunning && button(isLive ? "Pause" : "Stop", () => reading.stop())}
-            {!isRunning && isLive && button("Continue", () => reading.run())}
-            {!isRunning && !isLive && records.length > 0 && button("Export", exportAll)}
+            {isLive && button(isRunning ? "Pause" : "Continue", () => (isRunning ? reading.stop() : reading.run()))}
+            {!isLive && isRunning && button("Stop", () => reading.stop())}
+            {!isLive && !isRunning && records.length > 0 && button("Export", exportAll)}
           </div>
         </div>
         {records.length > 0 ? (
@@ -208,33 +242,39 @@ function Results({ topic, query }: { topic: string; query: MessageQuery }) {
               <span>Key</span>
               <span>Value</span>
             </div>
-            <ol class="records" aria-label="Records">
-              {(isLive ? records.toReversed() : records).map((record) => (
-                <RecordLine key={recordId(record)} record={record} onOpen={() => isLive && reading.stop()} />
-              ))}
+            <ol ref={list} class="records" aria-label="Records">
+              {(isLive ? records.toReversed() : records).map((record) => {
+                const id = recordId(record);
+                const toggle = () => reading.toggle(id);
+                return <RecordLine key={id} record={record} isOpen={reading.open.has(id)} toggle={toggle} />;
+              })}
             </ol>
           </>
         ) : (
           !error && <Empty>{isWaiting ? "Waiting for records…" : isRunning ? "Searching…" : nothing}</Empty>
         )}
-        {!isLive && !isRunning && cursor && <p class="more">{button("Find more", () => reading.run())}</p>}
+        {!isLive && !isRunning && cursor && <p class="more">{button("Find more", findMore)}</p>}
       </Card>
     </>
   );
 }
 
-export function Messages({ topic, partitions }: Props) {
-  const parameters = useRoute().query;
+export function Messages({ topic, topicId, partitions }: Props) {
+  const { path, query: parameters } = useRoute();
   const { transactions } = useAllowed();
   const query = queryOf(parameters);
   // Counts the reasons to run the same query again: the button, and a change by the user, such as a new record.
   const [runs, setRuns] = useState(0);
   const isLive = query.start === "live";
+  const runAgain = useCallback(() => {
+    forgetReading();
+    setRuns((runs) => runs + 1);
+  }, []);
   useEffect(() => {
-    const again = () => isLive || setRuns((runs) => runs + 1);
-    document.addEventListener(CHANGED, again);
-    return () => document.removeEventListener(CHANGED, again);
-  }, [isLive]);
+    if (isLive) return;
+    document.addEventListener(CHANGED, runAgain);
+    return () => document.removeEventListener(CHANGED, runAgain);
+  }, [isLive, runAgain]);
   // Only a query from elsewhere, such as a link, replaces the form. Its own queries leave the focus where it is.
   const form = useRef({ key: 0, shows: `${parameters}`, submitted: "" }).current;
   if (form.shows !== `${parameters}` && form.submitted !== location.hash)
@@ -250,7 +290,7 @@ export function Messages({ topic, partitions }: Props) {
     const before = location.hash;
     go(["topics", topic, "messages"], wanted);
     form.submitted = location.hash;
-    if (location.hash === before) setRuns(runs + 1);
+    if (location.hash === before) runAgain();
   };
   return (
     <>
@@ -261,7 +301,7 @@ export function Messages({ topic, partitions }: Props) {
           {transactions && <a href={link(["transactions"], { filter: topic, open: 1 })}>Show the transactions</a>}
         </Notice>
       )}
-      <Results key={`${runs}?${parameters}`} topic={topic} query={query} />
+      <Results key={`${runs} ${link(path)}?${parameters}`} topic={topic} topicId={topicId} query={query} />
     </>
   );
 }

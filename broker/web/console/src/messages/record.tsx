@@ -168,14 +168,9 @@ export function RecordDetails({ record, origin }: DetailsProps) {
   return <Details record={record} origin={origin} value={contentOf(record.value_text, record.value_base64)} />;
 }
 
-export function RecordLine({ record, onOpen }: { record: KafkaRecord; onOpen: () => void }) {
-  const [isOpen, setOpen] = useState(false);
+export function RecordLine({ record, isOpen, toggle }: { record: KafkaRecord; isOpen: boolean; toggle: () => void }) {
   const { partition, offset, timestamp, value_bytes } = record;
   const [key, value] = useMemo(() => [keyOf(record), contentOf(record.value_text, record.value_base64)], [record]);
-  const toggle = () => {
-    if (!isOpen) onOpen();
-    setOpen(!isOpen);
-  };
   return (
     <li class="record">
       <button type="button" class="record-line" aria-expanded={isOpen} onClick={toggle}>

@@ -15,7 +15,11 @@ function parse(block: string): ServerEvent {
 }
 
 /** Calls `handle` for each event until the stream ends. */
-export async function readEvents(address: string, signal: AbortSignal, handle: (event: ServerEvent) => void) {
+export async function readEvents(
+  address: string,
+  signal: AbortSignal | undefined,
+  handle: (event: ServerEvent) => void,
+) {
   const { body } = await request(address, { signal });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";

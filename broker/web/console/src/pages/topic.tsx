@@ -180,7 +180,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
           if (current === "settings")
             return <Settings kind="topic" owner={topic} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
           if (current === "groups") return <Groups topic={topic} />;
-          return <Messages topic={topic} partitions={details.partitions} />;
+          return <Messages topic={topic} topicId={details.id} partitions={details.partitions} />;
         }}
       </Answer>
     </>

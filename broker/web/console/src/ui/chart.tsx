@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { duration, rounded, size, time } from "../format";
+import { duration, rounded, size, time, zone } from "../format";
 import { useTheme } from "../theme";
 
 const HEIGHT = 140;
@@ -124,6 +124,7 @@ export function Chart({ title, times, values, unit }: Props) {
         <strong>{UNITS[unit].format(values.at(pointed ?? -1) ?? null)}</strong>
       </figcaption>
       <div ref={box} role="img" aria-label={`${title} over time`} />
+      <small class="zone">{zone(times.at(-1) ?? Date.now())}</small>
     </figure>
   );
 }
