@@ -2,8 +2,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
-import { FIRST_ORDER, ORDERS } from "./support/shop.js";
+import {
+  button,
+  change,
+  eventually,
+  fill,
+  inspect,
+  refresh,
+  row,
+  see,
+  submit,
+  visit,
+  withPage,
+} from "./support/browser.js";
+import { FIRST_ORDER, ORDERS, produce } from "./support/shop.js";
 
 const figure = (page, name) => page.locator(".figures div").filter({ hasText: name }).locator("dd");
 const seeLag = (page, lag) =>
@@ -66,7 +78,43 @@ export function testGroups(node) {
       await fill(dialog, { "Type “billing” to confirm": "billing" });
       await button(dialog, "Reset").click();
       await see(dialog.getByRole("alert"), "the group has members");
+      await button(dialog, "Close").click();
+      await submit(page, "Delete", { "Type “billing” to confirm": "billing" });
+      await see(dialog.getByRole("alert"), "deleting group billing: the group has members");
       consumer.kill();
+    }));
+
+  test("the preview of a reset has totals, and begins with the partitions that skip records", async () => {
+    await node.run("topic create wide -p 8 -r 1");
+    await produce(
+      node,
+      "wide",
+      Array.from({ length: 80 }, (_, index) => ({ partition: index % 8, value: index })),
+    );
+    await node.run("group reset late -t wide -p 0-5 --to 8 --yes");
+    await node.run("group reset late -t wide -p 7 --to 1 --yes");
+    await withPage(node, "groups/late", async (page) => {
+      const dialog = await submit(page, "Reset offsets", { "Reset to": "An offset", Offset: "5" });
+      await see(dialog, "Skips 4 records in 1 partition");
+      await see(dialog, "Sets the first offset in 1 partition");
+      await see(dialog, "Repeats 18 records in 6 partitions");
+      assert.match(await dialog.locator("tbody").innerText(), /^wide-7\s.*skips 4 records\s+wide-6\s/s);
+    });
+    await node.run("group delete late --yes");
+    await node.run("topic delete wide --yes");
+  });
+
+  test("the lag history stays when its node is lost, and the page says what it lacks", () =>
+    withPage(node, "groups", async (page) => {
+      let history = { samples: [{ time: Date.now() - 600_000, records: 7, ms: 1000 }], missing: [] };
+      const begin = new Date(history.samples[0].time).toLocaleString("sv", { timeZone: "Europe/Berlin" });
+      await page.route("**/api/lag-history?*", (route) => route.fulfill({ json: history }));
+      await visit(page, "groups/warehouse");
+      await see(page, `The lag history begins at ${begin}`);
+      history = { samples: [], missing: ["no answer in time for the charts of node 2"] };
+      await refresh(page);
+      await see(page, /The lag history may be incomplete.*node 2/);
+      await see(page, `The lag history begins at ${begin}`);
     }));
 
   test("partitions without a commit are listed, and a list that has failed does not read as empty", async () => {

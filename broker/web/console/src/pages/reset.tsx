@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import type { GroupDetails, NewOffset } from "../api";
-import { count, number, UNKNOWN } from "../format";
+import { count, number, sum, UNKNOWN, ZONE_NAME } from "../format";
 import { get, send } from "../request";
 import { queryText } from "../router";
 import { Choice, Field, Form, type Values } from "../ui/form";
@@ -16,14 +16,26 @@ const TARGETS = [
   ["offset", "An offset"],
 ];
 
-function effect({ old, offset }: NewOffset): string {
-  if (old === null) return UNKNOWN;
-  const change = BigInt(offset) - BigInt(old);
-  return change === 0n
-    ? "none"
-    : change > 0n
-      ? `skips ${count(Number(change), "record")}`
-      : `repeats ${count(Number(-change), "record")}`;
+/** Returns how many offsets a reset moves forward, or null if the group has no offset in the partition. */
+const moveOf = ({ old, offset }: NewOffset) => (old === null ? null : Number(BigInt(offset) - BigInt(old)));
+
+function effect(row: NewOffset): string {
+  const move = moveOf(row);
+  if (move === null) return UNKNOWN;
+  if (move === 0) return "none";
+  return `${move > 0 ? "skips" : "repeats"} ${count(Math.abs(move), "record")}`;
+}
+
+/** Sorts the rows by their effect, each with the largest move first. */
+function byEffect(offsets: NewOffset[]) {
+  const size = (row: NewOffset) => Math.abs(moveOf(row) ?? 0);
+  const sorted = offsets.toSorted((one, other) => size(other) - size(one));
+  return {
+    skips: sorted.filter((row) => (moveOf(row) ?? 0) > 0),
+    unknown: sorted.filter((row) => moveOf(row) === null),
+    repeats: sorted.filter((row) => (moveOf(row) ?? 0) < 0),
+    unchanged: sorted.filter((row) => moveOf(row) === 0),
+  };
 }
 
 const COLUMNS: Column<NewOffset>[] = [
@@ -32,6 +44,28 @@ const COLUMNS: Column<NewOffset>[] = [
   { title: "New offset", kind: "number", cell: ({ offset }) => <strong>{number(offset)}</strong> },
   { title: "Effect", kind: "number", cell: effect },
 ];
+
+/** Shows the totals of a reset, and its partitions. Skips come first, because the group never reads those records. */
+function Effects({ offsets }: { offsets: NewOffset[] }) {
+  const { skips, unknown, repeats, unchanged } = byEffect(offsets);
+  const partitions = (rows: NewOffset[]) => count(rows.length, "partition");
+  const total = (rows: NewOffset[]) => `${count(Math.abs(sum(rows, moveOf)), "record")} in ${partitions(rows)}`;
+  const rows = [...skips, ...unknown, ...repeats, ...unchanged];
+  return (
+    <>
+      <Notice tone={skips.length + unknown.length > 0 ? "warning" : "plain"}>
+        {skips.length > 0 && <h2>Skips {total(skips)}</h2>}
+        {unknown.length > 0 && <p>Sets the first offset in {partitions(unknown)}, and skips any records before it.</p>}
+        {repeats.length > 0 && <p>Repeats {total(repeats)}.</p>}
+        {unchanged.length > 0 && <p>Changes nothing in {partitions(unchanged)}.</p>}
+        {skips.length + unknown.length === 0 && <p>No record is skipped.</p>}
+      </Notice>
+      <Card>
+        <Table rows={rows} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" isShort />
+      </Card>
+    </>
+  );
+}
 
 /** Without `details`, the group is that of a subscription, which is replayed as a whole. */
 export function Reset({ group, details, close }: { group: string; details?: GroupDetails; close: () => void }) {
@@ -58,7 +92,9 @@ export function Reset({ group, details, close }: { group: string; details?: Grou
             </div>
           )}
           <Choice label={details ? "Reset to" : "Replay from"} name="target" options={TARGETS} onInput={setTarget} />
-          {target === "time" && <Field label="Time" name="time" type="datetime-local" step={1} required />}
+          {target === "time" && (
+            <Field label="Time" name="time" type="datetime-local" step={1} required hint={ZONE_NAME} />
+          )}
           {target === "offset" && (
             <Field label="Offset" name="offset" required hint="A number, +N from the start, or -N from the end." />
           )}
@@ -76,9 +112,7 @@ export function Reset({ group, details, close }: { group: string; details?: Grou
           {(!details || details.kind === "share") && (
             <p>The queue forgets which records after these offsets are done, and all attempts and delays.</p>
           )}
-          <Card>
-            <Table rows={offsets} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" isShort />
-          </Card>
+          <Effects offsets={offsets} />
         </Form>
       )}
     </div>
