@@ -1,8 +1,22 @@
 // Creating, changing and deleting topics.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import {
+  button,
+  change,
+  eventually,
+  fill,
+  inspect,
+  refresh,
+  row,
+  see,
+  seeFocus,
+  submit,
+  visit,
+  withPage,
+} from "./support/browser.js";
 import { produce } from "./support/shop.js";
 
 export function testTopics(node) {
@@ -79,6 +93,53 @@ export function testTopics(node) {
       await see(page.getByRole("alert"), "topic refunds does not exist");
     }));
 
+  test("a new topic has a retention, a tiny one needs a confirmation, and errors are in words", async () => {
+    await withPage(node, "topics", async (page) => {
+      const dialog = await submit(page, "Create topic", { Name: "brief", Settings: "retention.ms=3" });
+      await see(dialog, "retention.ms is 3 ms: older records are deleted");
+      await seeFocus(dialog.getByLabel("Type “brief” to confirm"));
+      assert.ok(await button(dialog, "Create").isDisabled());
+      await button(dialog, "Back").click();
+      await fill(dialog, { Retention: "3d" });
+      await button(dialog, "Create").click();
+      await see(dialog.getByRole("alert"), "Both Retention and Settings");
+      await fill(dialog, { Settings: "max.message.bytes=100" });
+      await button(dialog, "Create").click();
+      await page.getByRole("heading", { name: "brief" }).waitFor();
+      assert.match(await node.run("topic describe brief"), /259200000/);
+
+      await submit(page, "Produce", { Value: randomBytes(300).toString("base64") });
+      await see(dialog.getByRole("alert"), "producing to brief-0: the record batch has");
+      const json = { message: "producing to brief-0: NOT_LEADER_OR_FOLLOWER (6)" };
+      await page.route("**/brief/records", (route) => route.fulfill({ status: 503, json }));
+      await button(dialog, "Produce").click();
+      await see(dialog.getByRole("alert"), "producing to brief-0: the partition has no leader now. Try again");
+    });
+    await node.run("topic delete brief --yes");
+  });
+
+  test("Back and a reload keep the sorting of a list", () =>
+    withPage(node, "topics", async (page) => {
+      const seeSorted = async () => {
+        await page.locator("th[aria-sort=descending]", { hasText: "Topic" }).waitFor();
+        assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), [
+          "payments",
+          "orders",
+          "inventory.changes",
+        ]);
+      };
+      await button(page, "Topic").click();
+      await button(page, "Topic").click();
+      await fill(page, { "Filter topics": "s" });
+      await seeSorted();
+      await page.reload();
+      await seeSorted();
+      await page.getByRole("link", { name: "orders" }).click();
+      await page.getByRole("heading", { name: "orders" }).waitFor();
+      await page.goBack();
+      await seeSorted();
+    }));
+
   test("a compacted topic says why it cannot be emptied", () =>
     withPage(node, "topics/inventory.changes", async (page) => {
       const dialog = await submit(page, "Empty", { "Type “inventory.changes” to confirm": "inventory.changes" });
@@ -103,7 +164,7 @@ export function testTopics(node) {
         Array.from({ length: 200 }, (_, index) => ({ partition: index % 4, value_text: "x".repeat(1000) })),
       );
       isWritten = true;
-      await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+      await refresh(page);
       await row(page, "busy").waitFor();
       assert.match(await row(page, "busy").innerText(), /\s20\s+[\d.]+ (Ki)?B\/s/);
       assert.match(await page.locator("figcaption", { hasText: "Records written" }).innerText(), /\s20$/);

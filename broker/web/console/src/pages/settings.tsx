@@ -38,6 +38,11 @@ const POLICIES: Record<string, string> = {
   compact: "all records but the newest of each key are deleted",
 };
 
+const mayDeleteRecords = (name: string) => name === POLICY || name in LIMITS;
+
+/** Says what a limit such as `retention.ms` deletes, as in "3 ms: older records are deleted". */
+export const effectOfLimit = (name: string, value: string) => `${meaning(name, value)}: ${LIMITS[name]}`;
+
 /** Says what the topic deletes with a new value that it keeps now. */
 function loss({ name, value }: Setting, wanted: string): string | undefined {
   if (name === POLICY) {
@@ -47,7 +52,7 @@ function loss({ name, value }: Setting, wanted: string): string | undefined {
     return added.length > 0 ? `${wanted}: ${added.map(([, effect]) => effect).join(", and ")}` : undefined;
   }
   const limit = (text: string | null) => (Number(text) < 0 ? Infinity : Number(text));
-  return LIMITS[name] && limit(wanted) < limit(value) ? `${meaning(name, wanted)}: ${LIMITS[name]}` : undefined;
+  return LIMITS[name] && limit(wanted) < limit(value) ? effectOfLimit(name, wanted) : undefined;
 }
 
 /** `owner` is the name of the topic or group. */

@@ -3,13 +3,13 @@
 import type { Topic } from "../api";
 import { count, duration, matches, size, UNKNOWN } from "../format";
 import { useLoad } from "../load";
-import { send } from "../request";
-import { go, useParameter } from "../router";
+import { useParameter } from "../router";
 import { useAllowed } from "../session";
 import { rateColumns, type Throughput, useThroughput } from "../throughput";
-import { Field, FormAction, Lines, pairsOf, type Values } from "../ui/form";
+import { Action } from "../ui/form";
 import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
+import { CreateTopic } from "./create-topic";
 import { PrefixLimits } from "./limits";
 
 function State({ leaderless, under_replicated }: Topic) {
@@ -58,18 +58,6 @@ export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; thr
   );
 }
 
-async function create({ name = "", partitions, replicas, settings }: Values) {
-  const topic = name.trim();
-  const given = (text?: string) => (text ? Number(text) : null);
-  await send("POST", "api/topics", {
-    topic,
-    partitions: given(partitions),
-    replicas: given(replicas),
-    settings: pairsOf(settings),
-  });
-  go(["topics", topic]);
-}
-
 export function TopicsPage() {
   const topics = useLoad("topics");
   const throughput = useThroughput(topics.data?.time, topics.data?.topics);
@@ -81,20 +69,9 @@ export function TopicsPage() {
     <>
       <Heading title="Topics">
         {create_topics && (
-          <FormAction label="Create topic" verb="Create" look="primary" submit={create}>
-            <Field label="Name" name="name" required hint="Letters, digits, dots, underscores and hyphens." />
-            <div class="row">
-              <Field label="Partitions" name="partitions" type="number" min={1} max={1_000_000} placeholder="default" />
-              <Field label="Replicas" name="replicas" type="number" min={1} max={1000} placeholder="default" />
-            </div>
-            <Lines
-              label="Settings"
-              name="settings"
-              rows={3}
-              placeholder="retention.ms=7d"
-              hint="One NAME=VALUE per line."
-            />
-          </FormAction>
+          <Action label="Create topic" look="primary">
+            {(close) => <CreateTopic close={close} />}
+          </Action>
         )}
       </Heading>
       <div class="toolbar">
