@@ -25,7 +25,7 @@ describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
   describe("of a node with logins", { concurrency: false }, () => testAccess(secure));
   describe("of a node with a mirror", testMirrors);
-  describe("of a node with backups", testBackups);
+  describe("of a node with backups", { concurrency: false }, testBackups);
   describe("of a cluster with single sign-on", { concurrency: false }, testSingleSignOn);
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);

@@ -3,11 +3,10 @@
 import type { ClusterBackup, DeletedTopic } from "../api";
 import { time, UNKNOWN, words } from "../format";
 import { useLoad } from "../load";
-import { Answer, Card, Heading, Notice, Sentence } from "../ui/parts";
+import { Answer, Card, Heading } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
+import { BACKUPS_REFRESH, BackupWarnings, Restore } from "./restore";
 
-/** In ms. Each listing costs requests to the bucket. */
-const REFRESH = 60_000;
 const STATES: Record<string, string> = { own: "this cluster", recent: "may be running" };
 
 function times<T>(title: string, value: (row: T) => number | null): Column<T> {
@@ -36,21 +35,18 @@ const DELETED: Column<DeletedTopic>[] = [
   { title: "Id", kind: "long", cell: ({ id }) => id },
   numbers("Partitions", ({ partitions }) => partitions),
   times("Deleted", ({ deleted_at_ms }) => deleted_at_ms),
+  { title: "Actions", kind: "buttons", cell: (topic) => <Restore {...topic} /> },
 ];
 
 export function BackupsPage() {
-  const backups = useLoad("backups", {}, REFRESH);
+  const backups = useLoad("backups", {}, BACKUPS_REFRESH);
   return (
     <>
       <Heading title="Backups" about={backups.data?.bucket} />
       <Answer of={backups}>
         {({ clusters, deleted_topics, warnings }) => (
           <>
-            {warnings.map(({ message, subjects }) => (
-              <Notice key={message} tone="warning">
-                <Sentence text={`${message}: ${subjects.join(", ")}`} />
-              </Notice>
-            ))}
+            <BackupWarnings warnings={warnings} />
             <Card title="Clusters">
               <Table
                 rows={clusters}

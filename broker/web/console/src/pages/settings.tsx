@@ -10,6 +10,7 @@ import { queryText, useParameter } from "../router";
 import { Action, Field, Form, FormAction, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Notice, Toggle } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { Undo } from "./restore";
 
 /** How the documentation of a setting begins that exists only for Kafka's tools. */
 const INERT = "Has no effect";
@@ -122,8 +123,9 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
               </p>
             )}
             <Counts sentences={asked.counts} />
-            That cannot be undone. The value is now {now}.
+            The value is now {now}.
           </Notice>
+          {mayDeleteRecords(name) ? <Undo topic={props.owner} /> : <p>That cannot be undone.</p>}
         </Form>
       )}
     </>
@@ -132,7 +134,7 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
 
 function Buttons(props: Props) {
   const { name } = props.setting;
-  const mayDelete = name === POLICY || name in LIMITS;
+  const mayDelete = mayDeleteRecords(name);
   return (
     <>
       {isOwn(props.setting) && (
@@ -146,9 +148,10 @@ function Buttons(props: Props) {
         >
           <p>
             The {props.kind} will use the cluster's value.
-            {mayDelete && " If that keeps fewer records, the others are deleted. That cannot be undone."}
+            {mayDelete && " If that keeps fewer records, the others are deleted."}
           </p>
           {props.kind === "topic" && <CountsOfReset {...props} />}
+          {mayDelete && <Undo topic={props.owner} />}
         </FormAction>
       )}
       <Action label="Edit" title={`Edit ${name}`} look="small">

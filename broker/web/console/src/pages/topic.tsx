@@ -16,10 +16,8 @@ import { Answer, Badge, Card, Heading, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 import { PartitionsInBucket } from "./bucket";
 import { GroupTable } from "./groups";
+import { JustRestored, Undo } from "./restore";
 import { Settings } from "./settings";
-
-const ONLY_FROM_BACKUP =
-  "Only a restore can bring them back, if the cluster has a backup of them. Such a backup stays for a day by default.";
 
 const recordsOf = ({ start, end }: Partition) => (start && end ? Number(BigInt(end) - BigInt(start)) : null);
 
@@ -126,25 +124,28 @@ function summary(partitions: Partition[]): string {
 }
 
 /** The cluster alone writes to internal topics, and deletes from them. */
-function Buttons({ topic, details: { partitions, allowed, is_internal }, subjects }: Props & { subjects: string[] }) {
+function Buttons({ topic, details, subjects }: Props & { subjects: string[] }) {
+  const { id, partitions, allowed, is_internal } = details;
   const mayDelete = useMay("DELETE") || allowed.includes("DELETE");
   if (is_internal) return null;
-  const remove = () => send("DELETE", "api/topics", { topic }).then(() => go(["topics"]));
+  const remove = () => send("DELETE", "api/topics", { topic }).then(() => go(["topics"], { deleted: id }));
   const empty = () => send("DELETE", "api/records", { topic });
   return (
     <>
       {allowed.includes("DELETE") && (
         <FormAction label="Empty" title="Empty topic" isDangerous confirm={topic} submit={empty}>
-          <p>This deletes all records that the topic has when you confirm. {ONLY_FROM_BACKUP}</p>
+          <p>This deletes all records that the topic has when you confirm.</p>
           <p>
             The topic keeps its partitions and settings, and its offsets continue. Groups lose the records that they
             have not read.
           </p>
+          <Undo topic={topic} />
         </FormAction>
       )}
       {mayDelete && (
         <FormAction label="Delete" title="Delete topic" isDangerous confirm={topic} submit={remove}>
-          <p>This deletes the topic with all its records. {ONLY_FROM_BACKUP}</p>
+          <p>This deletes the topic with all its records.</p>
+          <Undo topic={topic} isWholeTopic />
         </FormAction>
       )}
       {allowed.includes("WRITE") && <Produce topic={topic} partitions={partitions.length} subjects={subjects} />}
@@ -171,6 +172,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
       <Heading title={topic} parent="Topics" about={data && summary(data.partitions)}>
         {data && <Buttons topic={topic} details={data} subjects={subjects} />}
       </Heading>
+      <JustRestored />
       {data && <Tabs path={["topics", topic]} names={tabs} current={current} />}
       <Answer of={loaded}>
         {(details) => {

@@ -11,6 +11,7 @@ import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts"
 import { type Column, numbers, Table } from "../ui/table";
 import { CreateTopic } from "./create-topic";
 import { PrefixLimits } from "./limits";
+import { JustDeleted } from "./restore";
 
 function State({ leaderless, under_replicated }: Topic) {
   if (leaderless > 0) return <Badge tone="bad">{count(leaderless, "partition")} without a leader</Badge>;
@@ -64,6 +65,7 @@ export function TopicsPage() {
   const { create_topics } = useAllowed();
   const [filter, setFilter] = useParameter("filter");
   const [internal, setInternal] = useParameter("internal");
+  const [deleted] = useParameter("deleted");
   const isShown = (topic: Topic) => (internal || !topic.is_internal) && matches(filter, topic.name);
   return (
     <>
@@ -74,6 +76,7 @@ export function TopicsPage() {
           </Action>
         )}
       </Heading>
+      {deleted && <JustDeleted id={deleted} />}
       <div class="toolbar">
         <Filter label="Filter topics" value={filter} onInput={setFilter} />
         <Toggle label="Show internal topics" value={internal} onInput={setInternal} />

@@ -73,6 +73,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/pause", post(subscriptions::pause).delete(subscriptions::resume))
         .route("/replay", get(subscriptions::preview_replay).post(subscriptions::replay))
         .route("/backups", get(backups::list))
+        .route("/restore", get(backups::preview_restore).post(backups::restore))
         .route("/mirrors", get(mirrors::list))
         .route("/mirror", get(mirrors::describe))
         .route("/transactions", get(transactions::list))
