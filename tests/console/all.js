@@ -5,6 +5,7 @@ import { testAccess } from "./access.js";
 import { testBackups } from "./backups.js";
 import { testFiles } from "./files.js";
 import { testGroups } from "./groups.js";
+import { testLayout } from "./layout.js";
 import { testMessages } from "./messages.js";
 import { testMirrors } from "./mirrors.js";
 import { testNodes } from "./nodes.js";
@@ -24,11 +25,12 @@ describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
   describe("of a node with logins", { concurrency: false }, () => testAccess(secure));
   describe("of a node with a mirror", testMirrors);
-  describe("of a node with backups", testBackups);
+  describe("of a node with backups", { concurrency: false }, testBackups);
   describe("of a cluster with single sign-on", { concurrency: false }, testSingleSignOn);
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);
     testTopics(cluster[0]);
+    testLayout(cluster[0]);
     testMessages(cluster[0]);
     testSchemas(cluster[0]);
     testGroups(cluster[0]);

@@ -49,6 +49,9 @@ export function testNodes(nodes) {
     withPage(first, "events", async (page) => {
       await fill(page, { "Filter events": "topic:orders" });
       await see(row(page, "topic:orders"), "highwater-cli");
+      await fill(page, { "Filter events": "node 2" });
+      await see(row(page, "node is ready"), second.kafka);
+      assert.equal(await row(page, "node is ready").count(), 1);
     }));
 
   test("a node is drained, undrained and removed, each after a preview", () =>
@@ -79,6 +82,10 @@ export function testNodes(nodes) {
       await visit(page, "events");
       await row(page, "node removed").first().waitFor();
       await inspect(page, "events");
+      // Node 4 has left, so only the fields of other nodes' events name it.
+      await fill(page, { "Filter events": "node 4 " });
+      await eventually(async () => assert.equal(await row(page, "topics created").count(), 0));
+      await row(page, "node removed").first().waitFor();
     }));
 
   test("without a node, pages have a banner and what the others know", () =>
@@ -107,11 +114,16 @@ export function testNodes(nodes) {
       });
       await visit(page, "topics/orders/partitions");
       await see(page, "node 3 is not in sync");
+      await visit(page, "groups/warehouse");
+      await see(page, "The lag history may be incomplete");
       await visit(page, "nodes");
       await see(row(page, "Node 3"), "silent");
 
       first.signal("SIGKILL");
       await see(page.getByRole("alert"), "does not answer");
       assert.equal(await row(page, "Node 3").count(), 1, "the last answer stays");
+      const colour = (element) => element.evaluate((one) => getComputedStyle(one).color);
+      const muted = await colour(row(page, "Node 1").locator("small"));
+      assert.equal(await colour(row(page, "Node 1").getByText("alive")), muted, "it is no longer green");
     }));
 }

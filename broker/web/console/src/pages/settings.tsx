@@ -10,6 +10,7 @@ import { queryText, useParameter } from "../router";
 import { Action, Field, Form, FormAction, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Notice, Toggle } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { Undo } from "./restore";
 
 /** How the documentation of a setting begins that exists only for Kafka's tools. */
 const INERT = "Has no effect";
@@ -38,6 +39,11 @@ const POLICIES: Record<string, string> = {
   compact: "all records but the newest of each key are deleted",
 };
 
+const mayDeleteRecords = (name: string) => name === POLICY || name in LIMITS;
+
+/** Says what a limit such as `retention.ms` deletes, as in "3 ms: older records are deleted". */
+export const effectOfLimit = (name: string, value: string) => `${meaning(name, value)}: ${LIMITS[name]}`;
+
 /** Says what the topic deletes with a new value that it keeps now. */
 function loss({ name, value }: Setting, wanted: string): string | undefined {
   if (name === POLICY) {
@@ -47,7 +53,7 @@ function loss({ name, value }: Setting, wanted: string): string | undefined {
     return added.length > 0 ? `${wanted}: ${added.map(([, effect]) => effect).join(", and ")}` : undefined;
   }
   const limit = (text: string | null) => (Number(text) < 0 ? Infinity : Number(text));
-  return LIMITS[name] && limit(wanted) < limit(value) ? `${meaning(name, wanted)}: ${LIMITS[name]}` : undefined;
+  return LIMITS[name] && limit(wanted) < limit(value) ? effectOfLimit(name, wanted) : undefined;
 }
 
 /** `owner` is the name of the topic or group. */
@@ -117,8 +123,9 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
               </p>
             )}
             <Counts sentences={asked.counts} />
-            That cannot be undone. The value is now {now}.
+            The value is now {now}.
           </Notice>
+          {mayDeleteRecords(name) ? <Undo topic={props.owner} /> : <p>That cannot be undone.</p>}
         </Form>
       )}
     </>
@@ -127,7 +134,7 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
 
 function Buttons(props: Props) {
   const { name } = props.setting;
-  const mayDelete = name === POLICY || name in LIMITS;
+  const mayDelete = mayDeleteRecords(name);
   return (
     <>
       {isOwn(props.setting) && (
@@ -141,9 +148,10 @@ function Buttons(props: Props) {
         >
           <p>
             The {props.kind} will use the cluster's value.
-            {mayDelete && " If that keeps fewer records, the others are deleted. That cannot be undone."}
+            {mayDelete && " If that keeps fewer records, the others are deleted."}
           </p>
           {props.kind === "topic" && <CountsOfReset {...props} />}
+          {mayDelete && <Undo topic={props.owner} />}
         </FormAction>
       )}
       <Action label="Edit" title={`Edit ${name}`} look="small">

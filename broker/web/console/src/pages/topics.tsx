@@ -3,14 +3,15 @@
 import type { Topic } from "../api";
 import { count, duration, matches, size, UNKNOWN } from "../format";
 import { useLoad } from "../load";
-import { send } from "../request";
-import { go, useParameter } from "../router";
+import { useParameter } from "../router";
 import { useAllowed } from "../session";
 import { rateColumns, type Throughput, useThroughput } from "../throughput";
-import { Field, FormAction, Lines, pairsOf, type Values } from "../ui/form";
+import { Action } from "../ui/form";
 import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
+import { CreateTopic } from "./create-topic";
 import { PrefixLimits } from "./limits";
+import { JustDeleted } from "./restore";
 
 function State({ leaderless, under_replicated }: Topic) {
   if (leaderless > 0) return <Badge tone="bad">{count(leaderless, "partition")} without a leader</Badge>;
@@ -51,19 +52,11 @@ export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; thr
       cell: (topic) => <State {...topic} />,
     },
   ];
-  return <Table rows={topics} columns={columns} id={(topic) => topic.name} empty={empty} />;
-}
-
-async function create({ name = "", partitions, replicas, settings }: Values) {
-  const topic = name.trim();
-  const given = (text?: string) => (text ? Number(text) : null);
-  await send("POST", "api/topics", {
-    topic,
-    partitions: given(partitions),
-    replicas: given(replicas),
-    settings: pairsOf(settings),
-  });
-  go(["topics", topic]);
+  return (
+    <div class="topics">
+      <Table rows={topics} columns={columns} id={(topic) => topic.name} empty={empty} />
+    </div>
+  );
 }
 
 export function TopicsPage() {
@@ -72,27 +65,18 @@ export function TopicsPage() {
   const { create_topics } = useAllowed();
   const [filter, setFilter] = useParameter("filter");
   const [internal, setInternal] = useParameter("internal");
+  const [deleted] = useParameter("deleted");
   const isShown = (topic: Topic) => (internal || !topic.is_internal) && matches(filter, topic.name);
   return (
     <>
       <Heading title="Topics">
         {create_topics && (
-          <FormAction label="Create topic" verb="Create" look="primary" submit={create}>
-            <Field label="Name" name="name" required hint="Letters, digits, dots, underscores and hyphens." />
-            <div class="row">
-              <Field label="Partitions" name="partitions" type="number" min={1} max={1_000_000} placeholder="default" />
-              <Field label="Replicas" name="replicas" type="number" min={1} max={1000} placeholder="default" />
-            </div>
-            <Lines
-              label="Settings"
-              name="settings"
-              rows={3}
-              placeholder="retention.ms=7d"
-              hint="One NAME=VALUE per line."
-            />
-          </FormAction>
+          <Action label="Create topic" look="primary">
+            {(close) => <CreateTopic close={close} />}
+          </Action>
         )}
       </Heading>
+      {deleted && <JustDeleted id={deleted} />}
       <div class="toolbar">
         <Filter label="Filter topics" value={filter} onInput={setFilter} />
         <Toggle label="Show internal topics" value={internal} onInput={setInternal} />
