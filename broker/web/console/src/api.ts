@@ -22,6 +22,19 @@ export type Acl = {
   resource_type: string;
 };
 
+/** Who has used the cluster in the last five minutes. Each list begins with its most important row. */
+export type ActivityStatus = {
+  clients: ClientUsageStatus[];
+  /** One sentence for each node whose activity is missing. */
+  missing: string[];
+  /** The sum of all clients that are not listed. */
+  other_clients: UsageStatus;
+  /** Empty if the activity is that of one user. */
+  partitions: PartitionUsageStatus[];
+  problems: ClientProblemStatus[];
+  topics: TopicUsageStatus[];
+};
+
 /** The permissions that decide the menu, and the buttons that belong to no topic, group or transaction. */
 export type Allowed = {
   /** Whether the cluster has a bucket, and the user may see its backups. */
@@ -65,6 +78,7 @@ export type Answers = {
   subject: SubjectAccess;
   subscription: SubscriptionDetails;
   subscriptions: SubscriptionList;
+  top: ActivityStatus;
   topics: TopicList;
   transaction: TransactionDetails;
   transactions: TransactionList;
@@ -104,7 +118,61 @@ export type Bucket = {
 };
 
 /** The sorts of problems. */
-export type Cause = "unchecked" | "silent" | "refused" | "lost" | "conflict" | "no_controller" | "no_leader" | "disk_full" | "behind" | "bucket" | "restoring" | "disk_stuck" | "disk_slow" | "network" | "second_cluster" | "memory";
+export type Cause = "unchecked" | "silent" | "refused" | "lost" | "conflict" | "no_controller" | "no_leader" | "disk_full" | "behind" | "bucket" | "restoring" | "disk_stuck" | "disk_slow" | "network" | "second_cluster" | "memory" | "address";
+
+/** A member that caused a rebalance. */
+export type CausingMemberStatus = {
+  /** The client id. */
+  client: string;
+  host: string;
+  /** The member id, which may change with each join. */
+  id: string;
+  /** The instance id of a static member. */
+  instance: string | null;
+  /** The member's rebalance timeout, which consumers set to their `max.poll.interval.ms`. */
+  rebalance_timeout_ms: number | null;
+};
+
+/** An error that a client has got, or a quota that has throttled it. */
+export type ClientProblemStatus = {
+  address: string;
+  /** The request that has got the error. */
+  api: string | null;
+  client_id: string;
+  /** How often the client has got the error. */
+  count: number;
+  /** Kafka's name of the error, or null for a quota. */
+  error: string | null;
+  /** How long ago the problem last occurred. */
+  idle_ms: number;
+  /** False for errors of normal operation, as after a change of leaders. */
+  is_lasting: boolean;
+  /** The name of the quota, or null for an error. */
+  quota: string | null;
+  throttled_ms: number;
+  /** The topic that the error is about. */
+  topic: string | null;
+  user: string;
+};
+
+/** What a client has used. */
+export type ClientUsageStatus = {
+  address: string;
+  bytes_in: number;
+  bytes_in_per_second: number;
+  bytes_out: number;
+  bytes_out_per_second: number;
+  client_id: string;
+  errors: number;
+  /** The name and version of the client's library. */
+  library: string | null;
+  requests: number;
+  requests_per_second: number;
+  throttled_ms: number;
+  /** The topic that the client uses most. */
+  topic: string | null;
+  user: string;
+};
 
 /** The backups of one cluster. */
 export type ClusterBackup = {
@@ -142,6 +210,8 @@ export type ClusterNode = {
   address: string | null;
   /** The size of the node's disk. */
   disk_bytes: number | null;
+  /** The node's disks, the data disk first. Empty if the node is down, or runs an older release. */
+  disks: DiskStatus[];
   /** The free space on the node's disk. */
   free_bytes: number | null;
   id: number;
@@ -159,6 +229,19 @@ export type ClusterNode = {
   release: string | null;
   replicas: number;
   state: Liveness;
+};
+
+/** A member that keeps causing rebalances. */
+export type CulpritStatus = {
+  /** The likely reason, and what to do about it. */
+  advice: string;
+  /** How often the member has left, timed out or changed its subscription in the last hour. */
+  count: number;
+  /** When it last did so, in milliseconds since 1970. */
+  last_ms: number;
+  member: CausingMemberStatus;
+  /** Who the member is and what it does, in words. */
+  summary: string;
 };
 
 /** A deleted topic whose backup is still in the bucket. */
@@ -199,6 +282,24 @@ export type DeviceClient = {
   user_info: UserInfoOffer | null;
 };
 
+/** A disk of a node. Sizes are those that `df` shows. */
+export type DiskStatus = {
+  free_bytes: number;
+  /** Whether the disk holds only the node's journal. Otherwise it holds the data directory. */
+  is_journal: boolean;
+  /** Whether the disk is so full, or fills so fast, that the health check warns about it. */
+  needs_space: boolean;
+  /** The id of the node. */
+  node: number;
+  /** The node's directory on the disk. */
+  path: string;
+  /** The time until the node rejects records at the recent rate. Null if the disk is not filling steadily. */
+  time_to_full_ms: number | null;
+  total_bytes: number;
+  used_bytes: number;
+  used_percent: number;
+};
+
 /** The latest events of the cluster, newest first. */
 export type EventList = {
   events: ClusterEvent[];
@@ -237,7 +338,10 @@ export type GroupDetails = {
   /** Kafka's name of the group's type. */
   kind: string;
   members: Member[];
+  missing: string[];
   partitions: GroupPartition[];
+  /** The latest rebalances, or null for a share group and if the coordinator does not report them. */
+  rebalances: RebalanceHistoryStatus | null;
   /** Kafka's name of the group's state. */
   state: string;
 };
@@ -272,6 +376,8 @@ export type Health = {
   /** The bucket, if a node has one. */
   bucket: Bucket | null;
   cluster_id: string;
+  /** The disks of the nodes that have reported them. */
+  disks: DiskStatus[];
   node_id: number;
   /** What is wrong, the most urgent first. A healthy cluster has no problems. */
   problems: Problem[];
@@ -291,6 +397,9 @@ export type Identity = {
   may_do_everything: boolean;
   principal: string;
 };
+
+/** What became of a key. Its newest committed record has a value (`found`) or is a tombstone (`deleted`). Or it has no committed record: it has only `uncommitted` ones, it was `never_written`, it was `maybe_removed` by retention, a trim or compaction, or that is `unknown` because the lookup is not complete. */
+export type KeyOutcome = "found" | "deleted" | "uncommitted" | "never_written" | "maybe_removed" | "unknown";
 
 /** How far a group is behind in some partitions. Partitions whose lag is unknown are left out. */
 export type Lag = {
@@ -359,6 +468,28 @@ export type Liveness = "alive" | "silent";
 export type LoadHistory = {
   missing: string[];
   samples: Sample[];
+};
+
+/** The fields that follow `records` in the response to the lookup of a key. */
+export type LookupTrailer = {
+  /** Size of the scanned records after decompression. */
+  bytes: number;
+  /** Whether everything was read that could change the result. If not, the key may have newer records. */
+  complete: boolean;
+  /** Whether the lookup has seen keys that are binary or have a schema. */
+  encoded_keys: boolean;
+  /** Whether `records` has reached `max` or its size limit, so that the key may have older records. */
+  limit_reached: boolean;
+  /** What a person has to know beside the records. It is empty if the key was simply found. */
+  message: string;
+  outcome: KeyOutcome;
+  /** Offsets that were scanned. */
+  scanned: number;
+  /** Whether the lookup has stopped at its limit of time or of scanned bytes. */
+  stopped_early: boolean;
+  /** The key's last uncommitted record in each partition, if that is newer than all of `records`. */
+  uncommitted: UncommittedRecord[];
+  unread: UnreadPartition[];
 };
 
 /** A member of a group. */
@@ -508,6 +639,20 @@ export type Partition = {
   start: Offset | null;
 };
 
+/** How much a partition is used. */
+export type PartitionUsageStatus = {
+  bytes_in: number;
+  bytes_in_per_second: number;
+  bytes_out: number;
+  bytes_out_per_second: number;
+  errors: number;
+  partition: number;
+  requests: number;
+  requests_per_second: number;
+  throttled_ms: number;
+  topic: string;
+};
+
 /** One cause, with all that follows from it. It is displayed as one line. */
 export type Problem = {
   /** What to do. Commands are in backticks. */
@@ -528,6 +673,40 @@ export type Quota = {
   entity: { [key: string]: string | null };
   /** The limits, by Kafka's names. */
   limits: { [key: string]: number };
+};
+
+/** Something that started or prolonged a rebalance. */
+export type RebalanceCauseStatus = {
+  /** The name of the cause, such as `left` or `session_timeout`. */
+  kind: string;
+  /** The member that caused the rebalance, or null if a change of topics did. */
+  member: CausingMemberStatus | null;
+  /** The reason that the client sent. */
+  reason: string | null;
+  /** Milliseconds since 1970. */
+  time_ms: number;
+};
+
+/** The latest rebalances of a group, and the members that keep causing them. */
+export type RebalanceHistoryStatus = {
+  /** The members that have left, timed out or changed their subscription at least three times in the last hour. */
+  culprits: CulpritStatus[];
+  /** The rebalances, the oldest first. */
+  recent: RebalanceStatus[];
+  /** How far back the history reaches, in milliseconds since 1970. A new coordinator starts a new history. */
+  since_ms: number;
+};
+
+/** One rebalance of a group. */
+export type RebalanceStatus = {
+  /** What started the rebalance, followed by what prolonged it. */
+  causes: RebalanceCauseStatus[];
+  /** The time until the group was stable or empty, or null if it is still rebalancing. */
+  duration_ms: number | null;
+  /** The number of further causes, which the coordinator has not kept. */
+  omitted_causes: number;
+  /** Milliseconds since 1970. */
+  started_ms: number;
 };
 
 /** A record. It has one form of the key, and one of the value. */
@@ -790,6 +969,19 @@ export type TopicList = {
   topics: Topic[];
 };
 
+/** How much a topic is used. */
+export type TopicUsageStatus = {
+  bytes_in: number;
+  bytes_in_per_second: number;
+  bytes_out: number;
+  bytes_out_per_second: number;
+  errors: number;
+  requests: number;
+  requests_per_second: number;
+  throttled_ms: number;
+  topic: string;
+};
+
 /** A transactional id in the list of all ids. */
 export type Transaction = {
   /** The node that coordinates the transaction. */
@@ -828,10 +1020,40 @@ export type TransactionList = {
   transactions: Transaction[];
 };
 
+/** A record that readers of committed records do not get. */
+export type UncommittedRecord = {
+  offset: Offset;
+  partition: number;
+  state: UncommittedState;
+  /** Milliseconds since 1970. */
+  timestamp: number;
+};
+
+/** Whether a record's transaction was `aborted`, or the record is `pending`: in an open transaction, or behind one. */
+export type UncommittedState = "aborted" | "pending";
+
+/** A partition that could not be read, or not as far as necessary. */
+export type UnreadPartition = {
+  partition: number;
+  reason: string;
+};
+
 /** A dead letter that was not sent again, with the reason. */
 export type UnsentLetter = {
   id: string;
   reason: string;
+};
+
+/** Rates of the last 20 seconds, and totals of the last five minutes. */
+export type UsageStatus = {
+  bytes_in: number;
+  bytes_in_per_second: number;
+  bytes_out: number;
+  bytes_out_per_second: number;
+  errors: number;
+  requests: number;
+  requests_per_second: number;
+  throttled_ms: number;
 };
 
 /** A user who can log in with a password. */
