@@ -3,7 +3,10 @@
 //! This is the crate's only hidden module. Internal methods of public types are in the traits whose names end in `Ext`.
 //! Each trait stands beside the private state that it needs.
 
-pub mod suggestion;
+/// Finds the names that a misspelled one may have meant.
+pub mod suggestion {
+    pub use crate::suggestion::*;
+}
 
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;

@@ -43,6 +43,7 @@ mod sasl;
 mod share;
 mod stall;
 mod statistics;
+mod suggestion;
 mod supervision;
 #[cfg(test)]
 mod test_records;

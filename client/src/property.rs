@@ -7,7 +7,7 @@ use std::time::Duration;
 
 pub use self::librdkafka::javas_name;
 use crate::error::{Error, Kind, Result};
-use crate::internal::suggestion;
+use crate::suggestion;
 
 /// Kafka's longest duration: milliseconds in 32 bits.
 pub(crate) const MAX_DURATION: Duration = Duration::from_millis(0x7fff_ffff);

@@ -137,17 +137,18 @@ impl Tls {
             .map_err(|error| config_error(format!("{host} is not a host name")).with_source(error))?;
         let connector = TlsConnector::from(Arc::new(self.config()?));
         connector.connect(name, stream).await.map_err(|error| {
-let error = explain(error);
-let why = match error.kind() {
-            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                "it closed the connection during the TLS handshake: if the port has no TLS, connect without. Otherwise the broker \
-                 rejects new connections: run `highwater cluster health` on its host to see why"
+            let error = explain(error);
+            let why = match error.kind() {
+                io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
+                    "it closed the connection during the TLS handshake: if the port has no TLS, connect without. \
+                     Otherwise the broker rejects new connections: run `highwater cluster health` on its host to see \
+                     why"
                     .to_owned()
-            }
-_ => error.to_string(),
-};
-Error::new(Kind::Connect, why).with_source(error)
-})
+                }
+                _ => error.to_string(),
+            };
+            Error::new(Kind::Connect, why).with_source(error)
+        })
     }
 
     fn config(&self) -> Result<ClientConfig> {

@@ -52,6 +52,8 @@ fn a_flooding_and_throttled_client_is_named() {
     let of_topic = node.ok(&["top", "-t", "quiet"], "");
     assert!(of_topic.text().contains("storefront") && !of_topic.text().contains("nightly"), "{}", of_topic.text());
     node.fails(NOT_FOUND, &["top", "-t", "missing"]);
+    assert!(node.ok(&["top", "--of-user", "nobody"], "").stderr.contains("no client of the user nobody"));
+    assert!(node.ok(&["top"], "").text().contains("UNKNOWN_TOPIC_OR_PARTITION (routine)"));
 
     let series = r#"highwater_client_throttled_seconds_total{user="ANONYMOUS",client_id="nightly-import","#;
     assert!(metrics(&node.caller()).contains(series));

@@ -112,7 +112,8 @@ fn every_declared_setting_is_read() {
 
             // A synonym, and a setting that is needed before the others are parsed, is read by its name.
             let name = format!("\"{}\"", name.split('"').next().expect("a name"));
-            let is_read = texts.iter().any(|other| other != text && (other.contains(constant) || other.contains(&name)));
+            let is_read =
+                texts.iter().any(|other| other != text && (other.contains(constant) || other.contains(&name)));
             assert!(is_read, "nothing reads {constant} of {}: use it, or move it to no_effect.rs", file.display());
             checked += 1;
         }

@@ -49,7 +49,7 @@ impl RegistryFlags {
         self.registry.as_deref().filter(|url| !url.is_empty())
     }
 
-    /// Returns the hosts of the registry that a flag, the variable or a property names.
+    /// Returns the hosts of the schema registry, if a flag, an environment variable or a client property gives its URL.
     #[cfg(feature = "archive")]
     pub(crate) fn named_hosts(&self, connect: &Connect) -> Result<Option<String>, Failure> {
         let Some(url) = self.url_and_properties(&connect.properties()?.of_registry)?.0 else { return Ok(None) };

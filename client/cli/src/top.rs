@@ -71,6 +71,11 @@ pub(crate) async fn run(arguments: TopArguments) -> Result<(), Failure> {
         for sentence in missing_activity(&activity) {
             eprintln!("{sentence}");
         }
+        if let Some(user) = &arguments.of_user
+            && activity.clients.is_empty()
+        {
+            eprintln!("no client of the user {} has been active in the last five minutes", output::escaped(user));
+        }
         return output::line(&tables(&activity));
     }
 
@@ -113,7 +118,7 @@ fn tables(activity: &Activity) -> String {
 
     if !activity.problems.is_empty() {
         let rows: Vec<Vec<String>> = activity.problems.iter().map(problem_row).collect();
-        let columns = [CLIENT_COLUMNS.as_slice(), &["PROBLEM", "REQUEST", "TOPIC", "5 MIN", "LAST"]].concat();
+        let columns = [CLIENT_COLUMNS.as_slice(), &["PROBLEM", "REQUEST", "TOPIC", "TOTAL", "LAST"]].concat();
         tables.push(output::columns(&columns, &rows));
     }
     if !activity.topics.is_empty() {
@@ -148,7 +153,8 @@ fn problem_row(problem: &ClientProblem) -> Vec<String> {
     cells.extend(match &problem.cause {
         ProblemCause::Error { api, code, topic } => {
             let topic = topic.clone().unwrap_or_else(|| "-".to_owned());
-            [code.name().to_owned(), api.clone(), topic, problem.count.to_string()]
+            let name = if problem.is_lasting { code.name().to_owned() } else { format!("{} (routine)", code.name()) };
+            [name, api.clone(), topic, problem.count.to_string()]
         }
         ProblemCause::Quota(quota) => {
             [format!("throttled by {quota}"), "-".to_owned(), "-".to_owned(), seconds(problem.throttled_ms)]

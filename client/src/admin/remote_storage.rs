@@ -134,7 +134,7 @@ pub struct ReadFailure {
 /// What [`Admin::describe_remote_storage`] returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RemoteDetail {
-    /// Only the partitions.
+    /// Reports what each partition has in tiered storage, without the state of the bucket itself.
     Partitions,
     /// Also the state of the bucket itself. This needs the permission to describe the cluster.
     WithBucket,

@@ -194,5 +194,5 @@ fn dead_letters_are_decoded() {
     fixture.says(OK, "dead-letter list workers", r#"{"id":771234}"#);
     let letter = fixture.objects("dead-letter list workers --json").remove(0);
     assert_eq!(letter["decoded"]["value"], json!({ "id": 771_234 }));
-    assert!(letter["copy"]["value_base64"].is_string(), "{letter}");
+    assert!(letter["copy"]["value"].as_str().is_some_and(|bytes| bytes.starts_with('\0')), "{letter}");
 }

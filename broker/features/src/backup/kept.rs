@@ -51,9 +51,9 @@ async fn read_warnings(backups: &Backups, bucket: &dyn Bucket) -> Result<Vec<Str
         for (holder, markers) in holders(bucket, cluster_id).await? {
             match holder {
                 Holder::History(number) => {
-let names = topic_names(&image, bucket, number, &markers).await;
-warnings.push(history_warning(cluster_id, number, &names, &markers));
-}
+                    let names = topic_names(&image, bucket, number, &markers).await;
+                    warnings.push(history_warning(cluster_id, number, &names, &markers));
+                }
                 Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
                     "cluster {other} was restored from cluster {cluster_id}, whose objects are therefore kept. Once you need neither it \
                      nor its backup, as after a test restore, run `highwater backup unpin {other}`"

@@ -28,8 +28,7 @@ pub(super) struct Pacing {
     /// The number of consecutive pauses because the endpoint was unavailable.
     outages: u32,
     resume_at: i64,
-    /// The number of consecutive requests whose records the endpoint has blamed. The next field has the time of the
-    /// last such request.
+    /// The number of consecutive requests whose records the endpoint has rejected as bad.
     rejected: u32,
     rejected_at: i64,
     /// The number of single-record probes that have failed since the endpoint blamed the records of too many requests

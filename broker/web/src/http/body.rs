@@ -133,7 +133,8 @@ struct Arrival {
     /// How long the node has waited for the body's bytes. Time in which the route was busy does not count, because the
     /// caller cannot send then.
     waited: Duration,
-    /// When the caller last made enough progress.
+    /// The last point at which the request body had grown fast enough. The timeout for a stalled upload counts from
+    /// there.
     progress: Mark,
     /// When the body last grew by `READ_BYTES`. This checks the minimum speed while other requests wait for its memory.
     large_progress: Mark,

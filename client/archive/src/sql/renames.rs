@@ -53,7 +53,8 @@ impl Merger<'_> {
         merged
     }
 
-    /// Returns the expression for a value whose inner fields may have been renamed.
+    /// Returns a SQL expression that rebuilds the nested `value`, so that each field that a schema version has renamed
+    /// also has the values from under its earlier names. Returns `None` if no field in it was renamed.
     fn value(self, value: &str, kind: &Type) -> Option<String> {
         let item = format!("highwater_item_{}", self.depth);
         let inner = Self { depth: self.depth + 1, ..self };

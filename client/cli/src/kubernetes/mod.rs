@@ -7,7 +7,7 @@ mod repair;
 use self::api::KubernetesApi;
 use crate::failure::Failure;
 
-/// A step of the chart.
+/// The commands that the hooks of the Helm chart run.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum ChartStep {
     /// Delete the broken pods that a rollout would never reach, so that they start with the new values.

@@ -394,7 +394,7 @@ fn with_create_hint(error: Error) -> Failure {
     }
 }
 
-/// A record that was handed to the producer, with its name for messages.
+/// A record that was handed to the producer, with the label that error messages use for it.
 struct PendingRecord {
     name: RecordName,
     /// The pending delivery, or `None` if the record was skipped because an earlier run has written it.

@@ -16,7 +16,7 @@ pub enum Selection {
     Chosen(Vec<DeadLetterRange>),
 }
 
-/// Names a letter.
+/// Identifies a dead letter by a partition and an offset.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DeadLetterId {
     /// The topic of the record, if its queue keeps the letter. Otherwise partition and offset are in the letters'

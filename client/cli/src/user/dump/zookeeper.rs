@@ -11,7 +11,8 @@ use super::{Passwords, password};
 
 pub(super) const PREFIX: &str = "Configs for user-principal '";
 
-/// Adds the passwords in a line without its prefix. A user may have only quotas.
+/// Adds the SCRAM credentials from one line of `kafka-configs --describe` output, whose [`PREFIX`] is already removed.
+/// A line with only quotas adds nothing.
 pub(super) fn add_line(line: &str, passwords: &mut Passwords) -> Result<(), String> {
     let Some((name, settings)) = line.rsplit_once("' are") else {
         return Err("it ends within a user's name: make the dump again".to_owned());
