@@ -11,7 +11,9 @@ async function logIn(page, User, Password) {
 }
 
 const ROUTES =
-  "allowed health history nodes node events topics groups transactions transaction users acls quotas limits".split(" ");
+  "allowed health history nodes node top events topics groups transactions transaction users acls quotas limits".split(
+    " ",
+  );
 
 /** Returns the pages of the menu, the tabs, and the buttons that change something. */
 const offered = (page) =>
@@ -117,14 +119,14 @@ export function testAccess(node) {
         assert.equal((await page.request.post(`${node.origin}/subjects/${subject}/versions`, options)).status(), 200);
       }
       await logIn(page, "watcher", password);
-      const menu = "Overview Topics Schemas Groups Subscriptions Transactions Nodes Events Access".split(" ");
+      const menu = "Overview Topics Schemas Groups Subscriptions Transactions Top Nodes Events Access".split(" ");
       const check = async (place, text, expected) => {
         await visit(page, place);
         await see(page.locator("main"), text);
         await eventually(async () => assert.deepEqual(await offered(page), [...menu, ...expected], place));
       };
       await check("topics", "stock", []);
-      await check("topics/stock", "High watermark", ["Partitions", "Schemas", "Groups"]);
+      await check("topics/stock", "High watermark", ["Partitions", "Schemas", "Groups", "Clients"]);
       await inspect(page, "watcher-topic");
       await check("groups/counting", "Committed offset", []);
       await check("schemas", "stock-value", ["Defaults"]);
@@ -145,7 +147,7 @@ export function testAccess(node) {
 
       await node.run("acl allow watcher all topic:stock group:counting transactional-id:restock");
       await node.run("acl deny watcher write topic:stock");
-      const tabs = ["Messages", "Partitions", "Schemas", "Settings", "Groups"];
+      const tabs = ["Messages", "Partitions", "Schemas", "Settings", "Groups", "Clients"];
       await check("topics/stock", "No records", ["Empty", "Delete", ...tabs]);
       await check("groups/counting", "Committed offset", ["Delete", "Reset offsets"]);
       await check("transactions/restock", "partition 0", ["Abort"]);

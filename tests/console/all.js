@@ -15,6 +15,7 @@ import { testSingleSignOn } from "./sso.js";
 import { browser } from "./support/browser.js";
 import { killAll, startCluster, startSecureNode } from "./support/nodes.js";
 import { openShop } from "./support/shop.js";
+import { testTop } from "./top.js";
 import { testTopics } from "./topics.js";
 import { testTransactions } from "./transactions.js";
 
@@ -36,6 +37,7 @@ describe("the console", { concurrency: true }, () => {
     testGroups(cluster[0]);
     testQueues(cluster[0]);
     testTransactions(cluster[0]);
+    testTop(cluster[0]);
     testNodes(cluster);
   });
 });

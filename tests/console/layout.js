@@ -27,6 +27,17 @@ function faults() {
   return [...broken, ...overflowing].map((element) => `${element.tagName}: ${element.textContent.slice(0, 40)}`);
 }
 
+/** Checks the page as it is at the widths of a tablet and of half a screen, and saves screenshots. */
+export async function assertFits(page, name) {
+  const before = page.viewportSize();
+  for (const width of [768, 960]) {
+    await page.setViewportSize({ width, height: 720 });
+    await page.screenshot({ path: join(TARGET, `console/${name}-${width}.png`), fullPage: true, caret: "initial" });
+    assert.deepEqual(await page.evaluate(faults), [], `${name} at ${width} px`);
+  }
+  await page.setViewportSize(before);
+}
+
 export function testLayout(node) {
   test("in a window of 720 to 1,100 px, names stay on one line and nothing overflows", async () => {
     await node.run(`topic create ${LONG_NAME} -p 1 -r 3 -c retention.bytes=10GiB -c cleanup.policy=compact,delete`);

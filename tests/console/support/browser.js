@@ -78,6 +78,7 @@ function changeHash(hash) {
 
 export const button = (within, name) => within.getByRole("button", { name, exact: true });
 export const row = (within, text) => within.getByRole("row").filter({ hasText: text });
+export const card = (page, name) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
 export const see = (within, text) => within.getByText(text).first().waitFor();
 
 /** Makes the page ask for all its data at once. */

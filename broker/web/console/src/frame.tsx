@@ -16,6 +16,7 @@ import { NodesPage } from "./pages/nodes";
 import { headline, isKnown, OverviewPage } from "./pages/overview";
 import { SubscriptionPage } from "./pages/subscription";
 import { SubscriptionsPage } from "./pages/subscriptions";
+import { TopPage } from "./pages/top";
 import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
 import { TransactionPage } from "./pages/transaction";
@@ -40,6 +41,7 @@ const PAGES: [string, string, (allowed: Allowed) => boolean][] = [
   ["Transactions", "x", ({ transactions }) => transactions],
   ["Mirrors", "m", ({ mirrors }) => mirrors],
   ["Backups", "b", ({ backups }) => backups],
+  ["Top", "p", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Nodes", "n", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Events", "e", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Access", "a", ({ cluster }) => cluster.includes("DESCRIBE") || cluster.includes("DESCRIBE_CONFIGS")],
@@ -97,6 +99,8 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
       return <BackupsPage />;
     case "mirrors":
       return name ? <MirrorPage name={name} tab={tab} /> : <MirrorsPage />;
+    case "top":
+      return <TopPage />;
     case "nodes":
       return name ? <NodePage id={name} /> : <NodesPage />;
     case "events":

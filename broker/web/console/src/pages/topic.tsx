@@ -1,4 +1,4 @@
-// One topic: its messages, partitions, schemas, settings and groups.
+// One topic: its messages, partitions, schemas, settings, groups and clients.
 
 import type { Partition, TopicDetails } from "../api";
 import { count, number, size, sum } from "../format";
@@ -18,6 +18,7 @@ import { PartitionsInBucket } from "./bucket";
 import { GroupTable } from "./groups";
 import { JustRestored, Undo } from "./restore";
 import { Settings } from "./settings";
+import { TopicClients } from "./top";
 
 const recordsOf = ({ start, end }: Partition) => (start && end ? Number(BigInt(end) - BigInt(start)) : null);
 
@@ -157,7 +158,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
   const loaded = useLoad("partitions", { topic });
   const { data } = loaded;
   const throughput = useThroughput(data?.time, data && logsOf(data));
-  const { groups } = useAllowed();
+  const { groups, cluster } = useAllowed();
   const subjects = useTopicSubjects(topic, data?.schema_context);
   const tabs = [
     data?.allowed.includes("READ") && "Messages",
@@ -165,6 +166,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
     subjects.length > 0 && "Schemas",
     data?.allowed.includes("DESCRIBE_CONFIGS") && "Settings",
     groups && "Groups",
+    cluster.includes("DESCRIBE") && "Clients",
   ].filter((name) => typeof name === "string");
   const current = tab || (tabs[0] ?? "").toLowerCase();
   return (
@@ -182,6 +184,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
           if (current === "settings")
             return <Settings kind="topic" owner={topic} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
           if (current === "groups") return <Groups topic={topic} />;
+          if (current === "clients") return <TopicClients topic={topic} />;
           return <Messages topic={topic} topicId={details.id} partitions={details.partitions} />;
         }}
       </Answer>

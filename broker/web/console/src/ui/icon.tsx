@@ -9,6 +9,7 @@ const PATHS = {
   transactions: "M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4",
   mirrors: "M9 9h11v11H9zM15 5V4H4v11h1",
   backups: "M3 4h18v5H3zM5 9v11h14V9M10 13h4",
+  top: "M5 20V4M12 20V10M19 20v-5",
   nodes: "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01",
   events: "M12 3a9 9 0 100 18 9 9 0 000-18zM12 7v5l3 2",
   access: "M12 3l8 3v6c0 4.5-3.5 8-8 9-4.5-1-8-4.5-8-9V6zM9 12l2 2 4-4",
