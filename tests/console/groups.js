@@ -1,9 +1,11 @@
-// Consumer groups: lag, members, reset and deletion.
+// Consumer groups: lag, members, rebalances, reset and deletion.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertFits } from "./layout.js";
 import {
   button,
+  card,
   change,
   eventually,
   fill,
@@ -144,6 +146,25 @@ export function testGroups(node) {
       await see(page, "its lag is what the table lacks");
     });
     await node.run(`group delete ${name} --yes`);
+  });
+
+  test("a group's page lists its rebalances, and names the member that keeps causing them", async () => {
+    const client = "<b>`flaky`</b>";
+    const joinAndLeave = () => node.run(`consume orders -g restless -n 1 -X client.id=${client}`);
+    await joinAndLeave();
+    await withPage(node, "groups/restless", async (page) => {
+      const rebalances = card(page, "Rebalances");
+      await see(rebalances, /History since .* UTC\+[12]\. A new coordinator/);
+      assert.equal(await page.getByText("keeps causing").count(), 0);
+      await joinAndLeave();
+      await joinAndLeave();
+      await refresh(page);
+      await see(page.getByRole("status"), `client ${client} on 127.0.0.1 keeps causing rebalances: 3 times`);
+      await see(rebalances.locator("tbody tr").first(), `left ${client} on 127.0.0.1`);
+      await see(rebalances.locator("tbody tr").last(), "joined");
+      await assertFits(page, "rebalances");
+    });
+    await node.run("group delete restless --yes");
   });
 
   test("any text can be the name of a group", async () => {

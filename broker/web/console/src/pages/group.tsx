@@ -1,4 +1,4 @@
-// One group: its lag, partitions and members. A share group also has dead letters and settings.
+// One group: its lag, partitions, members and rebalances. A share group also has dead letters and settings.
 
 import type { GroupDetails, GroupPartition, Member } from "../api";
 import { count, duration, number, numbered, UNKNOWN } from "../format";
@@ -11,6 +11,7 @@ import { type Column, numbers, Table } from "../ui/table";
 import { GroupState, isArchive, lagOf } from "./groups";
 import { LagCharts } from "./lag";
 import { Letters } from "./letters";
+import { Culprits, Rebalances } from "./rebalances";
 import { Reset } from "./reset";
 import { Settings } from "./settings";
 
@@ -94,6 +95,7 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
   const unmeasured = group.partitions.filter(({ offset, records }) => offset !== null && records === null).length;
   return (
     <>
+      {group.rebalances && <Culprits {...group.rebalances} />}
       {!isShare && isArchive(name) && (
         <Notice tone="plain">
           This group belongs to an archive: its lag is what the table lacks. The table has its own offsets, so a reset
@@ -135,6 +137,7 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
           <Table rows={group.members} columns={MEMBER_COLUMNS} id={({ id }) => id} empty="" />
         </Card>
       )}
+      {group.rebalances && <Rebalances {...group.rebalances} />}
     </>
   );
 }
