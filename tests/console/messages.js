@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { assertFits } from "./layout.js";
 import { button, eventually, fill, inspect, see, seeFocus, submit, visit, withPage } from "./support/browser.js";
 import { IS_LONG } from "./support/nodes.js";
 import { FIRST_ORDER, produce } from "./support/shop.js";
@@ -126,6 +127,47 @@ export function testMessages(node) {
       await search(page, { Contains: "", "Key is": "customer-9 " });
       await seeOrders(page, [9, 50]);
     }));
+
+  test("a key's newest record, its history and its deletion are found, also for a binary key", async () => {
+    await node.run("topic create accounts -p 3 -r 3");
+    await produce(node, "accounts", [
+      { key: HOSTILE, value: "order-1" },
+      { key: HOSTILE, value: "order-2" },
+      { key: "closed", value: "order-3" },
+      { key: "closed" },
+    ]);
+    await withPage(node, "topics/accounts", async (page) => {
+      await fill(page, { Show: "Find by key" });
+      await search(page, { Key: ` ${HOSTILE} ` });
+      await see(page.locator("pre"), "order-2");
+      await seeOrders(page, [2]);
+      await page.getByLabel("History").press("Space");
+      await seeOrders(page, [2, 1]);
+      await seeFocus(page.getByLabel("History"));
+      await search(page, { Key: "closed" });
+      await see(page, /^Deleted$/);
+      await see(page, "deleted by a tombstone");
+      await assertFits(page, "lookup");
+      await inspect(page, "lookup");
+      await search(page, { Key: "absent" });
+      await see(page, "the key was never written");
+
+      await produce(node, "accounts", [{ key_base64: "/wAB", value: "order-4" }]);
+      await search(page, { Key: "/wAB" });
+      await see(page, "The topic has binary keys");
+      await page.getByLabel("Base64").check();
+      await seeOrders(page, [4]);
+
+      await page.route("**/lookup?*", async (route) => {
+        const lookup = await (await route.fetch()).json();
+        await route.fulfill({ json: { ...lookup, complete: false, limit_reached: true } });
+      });
+      await page.reload();
+      await see(page, "the key may have a newer record");
+      await see(page, "There may be older records");
+    });
+    await node.run("topic delete accounts --yes");
+  });
 
   test("while a topic is written, Export, Back and a reload have the records that were on the screen", async () => {
     const write = (first, count) =>

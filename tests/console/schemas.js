@@ -67,6 +67,9 @@ export function testSchemas(node) {
       await see(page, "cannot decode the value");
       await page.getByRole("button", { name: /i-1.*9007199254740993/ }).click();
       await inspect(page, "decoded-records");
+      await visit(page, "topics/invoices/messages?start=key&key=i-1");
+      await see(page, "The newest record");
+      await see(page.locator("pre"), "9007199254740993");
       await page.getByRole("link", { name: /^value: Avro/ }).click();
       await link(page, "shop/<b>money</b>, version 1").click();
       await see(page, "Referenced by");

@@ -6,11 +6,12 @@ import { count, duration, localTime, number, size, time, ZONE_NAME } from "../fo
 import { CHANGED, messageOf } from "../request";
 import { go, link, useRoute } from "../router";
 import { useAllowed } from "../session";
-import { Choice, Field } from "../ui/form";
+import { Checkbox, Choice, Field } from "../ui/form";
 import { Badge, Card, Empty, Notice } from "../ui/parts";
+import { KeyLookup } from "./lookup";
 import { type MessageQuery, queryOf, queryOfForm } from "./query";
 import { forgetReading, type Reading, useReading } from "./reading";
-import { type KafkaRecord, RecordLine } from "./record";
+import { type KafkaRecord, RecordLine, RecordTitles } from "./record";
 import { recordId, reread } from "./reread";
 
 const STARTS = [
@@ -19,6 +20,7 @@ const STARTS = [
   ["offset", "From an offset"],
   ["time", "From a time"],
   ["live", "Live"],
+  ["key", "Find by key"],
 ];
 
 const FORMS = [
@@ -62,6 +64,7 @@ function QueryForm({
 }) {
   const [start, setStart] = useState(query.start ?? "");
   const at = start === query.start ? query.at : undefined;
+  const isLookup = start === "key";
   const local = (time?: string) => (time ? localTime(Date.parse(time), true) : undefined);
   return (
     <form
@@ -71,8 +74,10 @@ function QueryForm({
         search(queryOfForm(event.currentTarget));
       }}
       onChange={({ target, currentTarget: form }) => {
+        const isCheckbox = target instanceof HTMLInputElement && target.type === "checkbox";
+        if (isCheckbox && form.checkValidity()) form.requestSubmit();
         if (!(target instanceof HTMLSelectElement)) return;
-        const needsPosition = target.name === "start" && ["offset", "time"].includes(target.value);
+        const needsPosition = target.name === "start" && ["offset", "time", "key"].includes(target.value);
         if (!needsPosition) form.requestSubmit();
       }}
     >
@@ -90,7 +95,8 @@ function QueryForm({
             required
           />
         )}
-        {start !== "live" && (
+        {isLookup && <Field label="Key" name="key" type="search" initial={query.key} required />}
+        {start !== "live" && !isLookup && (
           <Field
             label="Until"
             name="until"
@@ -106,33 +112,40 @@ function QueryForm({
           options={partitionChoices(partitions, "All")}
           initial={query.partition}
         />
-        <Field label="Contains" name="text" type="search" initial={query.text} placeholder="any text" />
+        {!isLookup && <Field label="Contains" name="text" type="search" initial={query.text} placeholder="any text" />}
         <button type="submit" class="primary">
           Search
         </button>
       </div>
-      <details open={!!(query.stored || query.key || query.header.length || query.where.length)}>
-        <summary>More filters</summary>
-        <small>A record must match all filters. Empty ones do not count.</small>
+      {isLookup ? (
         <div class="row">
-          <Field label="Key is" name="key" initial={query.key} />
-          <Conditions
-            label="Has header"
-            name="header"
-            initial={query.header}
-            placeholder="name=value"
-            more="Add a header"
-          />
-          <Conditions
-            label="JSON field"
-            name="where"
-            initial={query.where}
-            placeholder="order.price > 400"
-            more="Add a field"
-          />
-          <Choice label="Records are" name="stored" options={FORMS} initial={query.stored} />
+          <Checkbox label="History" name="history" initial={query.history} />
+          <Checkbox label="Base64" name="base64" initial={query.base64} />
         </div>
-      </details>
+      ) : (
+        <details open={!!(query.stored || query.key || query.header.length || query.where.length)}>
+          <summary>More filters</summary>
+          <small>A record must match all filters. Empty ones do not count.</small>
+          <div class="row">
+            <Field label="Key is" name="key" initial={query.key} />
+            <Conditions
+              label="Has header"
+              name="header"
+              initial={query.header}
+              placeholder="name=value"
+              more="Add a header"
+            />
+            <Conditions
+              label="JSON field"
+              name="where"
+              initial={query.where}
+              placeholder="order.price > 400"
+              more="Add a field"
+            />
+            <Choice label="Records are" name="stored" options={FORMS} initial={query.stored} />
+          </div>
+        </details>
+      )}
     </form>
   );
 }
@@ -234,14 +247,7 @@ function Results({ topic, topicId, query }: { topic: string; topicId: string; qu
         </div>
         {records.length > 0 ? (
           <>
-            <div class="record-line record-titles" aria-hidden="true">
-              <span />
-              <span>Time</span>
-              <span class="record-partition">Partition</span>
-              <span class="record-offset">Offset</span>
-              <span>Key</span>
-              <span>Value</span>
-            </div>
+            <RecordTitles />
             <ol ref={list} class="records" aria-label="Records">
               {(isLive ? records.toReversed() : records).map((record) => {
                 const id = recordId(record);
@@ -266,6 +272,7 @@ export function Messages({ topic, topicId, partitions }: Props) {
   // Counts the reasons to run the same query again: the button, and a change by the user, such as a new record.
   const [runs, setRuns] = useState(0);
   const isLive = query.start === "live";
+  const isLookup = query.start === "key";
   const runAgain = useCallback(() => {
     forgetReading();
     setRuns((runs) => runs + 1);
@@ -292,16 +299,21 @@ export function Messages({ topic, topicId, partitions }: Props) {
     form.submitted = location.hash;
     if (location.hash === before) runAgain();
   };
+  const run = `${runs} ${link(path)}?${parameters}`;
   return (
     <>
       <QueryForm key={form.key} partitions={partitions.length} query={query} search={search} />
-      {stops.length > 0 && (
+      {stops.length > 0 && !isLookup && (
         <Notice tone="warning">
           The list stops at an open transaction: {stops.join(", ")}. Later records appear when it has ended.{" "}
           {transactions && <a href={link(["transactions"], { filter: topic, open: 1 })}>Show the transactions</a>}
         </Notice>
       )}
-      <Results key={`${runs} ${link(path)}?${parameters}`} topic={topic} topicId={topicId} query={query} />
+      {isLookup ? (
+        <KeyLookup key={run} topic={topic} query={query} />
+      ) : (
+        <Results key={run} topic={topic} topicId={topicId} query={query} />
+      )}
     </>
   );
 }

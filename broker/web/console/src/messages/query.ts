@@ -5,9 +5,12 @@ import { type Query, queryText } from "../router";
 /** The bytes of a value that are loaded before the user asks for more. */
 export const PREVIEW_BYTES = 4096;
 
-/** What the user looks for. A record must match all filters. With `stored`, nothing is decoded. */
+/**
+ * What the user looks for. A record must match all filters. With `stored`, nothing is decoded. `history` and `base64`
+ * apply only to the lookup of a key, whose `start` is "key".
+ */
 export type MessageQuery = Partial<
-  Record<"start" | "at" | "until" | "partition" | "text" | "key" | "stored", string>
+  Record<"start" | "at" | "until" | "partition" | "text" | "key" | "stored" | "history" | "base64", string>
 > & {
   header: string[];
   where: string[];

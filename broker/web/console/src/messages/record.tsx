@@ -168,6 +168,20 @@ export function RecordDetails({ record, origin }: DetailsProps) {
   return <Details record={record} origin={origin} value={contentOf(record.value_text, record.value_base64)} />;
 }
 
+/** The titles above a list of `RecordLine`s. */
+export function RecordTitles() {
+  return (
+    <div class="record-line record-titles" aria-hidden="true">
+      <span />
+      <span>Time</span>
+      <span class="record-partition">Partition</span>
+      <span class="record-offset">Offset</span>
+      <span>Key</span>
+      <span>Value</span>
+    </div>
+  );
+}
+
 export function RecordLine({ record, isOpen, toggle }: { record: KafkaRecord; isOpen: boolean; toggle: () => void }) {
   const { partition, offset, timestamp, value_bytes } = record;
   const [key, value] = useMemo(() => [keyOf(record), contentOf(record.value_text, record.value_base64)], [record]);

@@ -63,6 +63,15 @@ export function Lines({ rows, placeholder, ...field }: FieldProps & { rows: numb
   );
 }
 
+export function Checkbox({ label, name, initial }: FieldProps) {
+  return (
+    <label class="check">
+      <input type="checkbox" name={name} value="1" defaultChecked={!!initial} />
+      {label}
+    </label>
+  );
+}
+
 /** `options` are pairs of a value and its text. */
 export function Choice(props: FieldProps & { options: string[][]; onInput?: (value: string) => void }) {
   const [chosen, setChosen] = useState(props.initial);
