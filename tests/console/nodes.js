@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { button, change, eventually, fill, inspect, row, see, visit, withPage } from "./support/browser.js";
+import { assertFits } from "./layout.js";
+import { button, card, change, eventually, fill, inspect, row, see, visit, withPage } from "./support/browser.js";
 import { IS_LONG } from "./support/nodes.js";
 
 export function testNodes(nodes) {
@@ -42,6 +43,30 @@ export function testNodes(nodes) {
       await inspect(page, "node");
       await visit(page, "nodes/9");
       await see(page.getByRole("alert"), "The cluster has no node 9.");
+    }));
+
+  test("nodes show how full their disks are, and warn only of a disk that needs space", () =>
+    withPage(first, "nodes/2", async (page) => {
+      await see(row(card(page, "Disks"), "Data"), /^\d+% of [\d.]+ [GT]iB$/);
+      await assertFits(page, "disks");
+
+      const answer = await (await fetch(`${first.origin}/console/api/nodes`)).json();
+      const [filling, tiered, older] = answer.nodes;
+      const disk = { ...filling.disks[0], total_bytes: 100 * 2 ** 30, time_to_full_ms: null, needs_space: false };
+      filling.disks = [
+        { ...disk, used_percent: 92, time_to_full_ms: 3 * 3_600_000, needs_space: true },
+        { ...disk, used_percent: 5, is_journal: true, path: "/journal" },
+      ];
+      tiered.disks = [{ ...disk, used_percent: 97 }];
+      Object.assign(older, { disks: [], disk_bytes: 4096, free_bytes: 1024 });
+      await page.route("**/api/nodes", (route) => route.fulfill({ json: answer }));
+      await visit(page, "nodes");
+      await see(row(page, "Node 1").locator(".badge.warning"), "full in 3 h");
+      assert.match(await row(page, "Node 1").innerText(), /92% of 100 GiB.*Journal\s+5% of 100 GiB/s);
+      await see(row(page, "Node 2"), "97% of 100 GiB");
+      assert.equal(await row(page, "Node 2").locator(".warning").count(), 0);
+      await see(row(page, "Node 3"), "75% of 4 KiB");
+      await assertFits(page, "nodes");
     }));
 
   // Only the node that took a request has its author, so this runs before a node is removed.

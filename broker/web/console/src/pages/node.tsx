@@ -1,4 +1,4 @@
-// One node: its addresses and its settings.
+// One node: its disks, its addresses and its settings.
 
 import type { ClusterNode } from "../api";
 import { number, size } from "../format";
@@ -6,6 +6,7 @@ import { useLoad } from "../load";
 import { useMay } from "../session";
 import { Answer, Card, Figures, Heading, Notice } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { DiskTable } from "./disks";
 import { NodeState } from "./nodes";
 import { NodeSettings } from "./settings";
 
@@ -30,6 +31,7 @@ function Details({ node }: { node: ClusterNode }) {
           "Disk free": size(node.free_bytes),
         }}
       />
+      <DiskTable {...node} />
       <Card title="Addresses">
         <Table rows={addresses} columns={COLUMNS} id={({ user }) => user} empty="The node has not registered yet." />
       </Card>

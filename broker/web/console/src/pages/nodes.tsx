@@ -2,13 +2,14 @@
 
 import { useEffect, useState } from "preact/hooks";
 import type { ClusterNode, Move } from "../api";
-import { count, duration, numbered, size, sum, UNKNOWN } from "../format";
+import { count, duration, numbered, size, sum } from "../format";
 import { type Loaded, useLoad, useTrail } from "../load";
 import { get, messageOf, send } from "../request";
 import { queryText } from "../router";
 import { Action, Form } from "../ui/form";
 import { Answer, Badge, Bar, Card, Heading, Name, Notice } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
+import { Disks } from "./disks";
 
 const OPERATIONS = {
   Balance: "Spreads replicas and leaders evenly over the nodes and racks, with as few bytes moved as possible.",
@@ -125,16 +126,6 @@ function Operation({ verb, node, leaders }: OperationProps) {
   );
 }
 
-function Disk({ disk_bytes, free_bytes }: ClusterNode) {
-  if (!disk_bytes || free_bytes === null) return <>{UNKNOWN}</>;
-  const used = 1 - free_bytes / disk_bytes;
-  return (
-    <Bar part={used} tone={used > 0.95 ? "bad" : used > 0.85 ? "warning" : "plain"}>
-      {size(free_bytes)} free
-    </Bar>
-  );
-}
-
 export function NodeState({ state, mode }: ClusterNode) {
   return (
     <span class="list">
@@ -169,7 +160,7 @@ const NODE_COLUMNS: Column<ClusterNode>[] = [
   numbers("Partitions led", ({ leaders }) => leaders),
   numbers("Replicas", ({ replicas }) => replicas),
   numbers("Stored", ({ log_bytes }) => log_bytes, size),
-  { title: "Disk", sort: ({ free_bytes }) => free_bytes, cell: (node) => <Disk {...node} /> },
+  { title: "Disk", sort: ({ free_bytes }) => free_bytes, cell: (node) => <Disks {...node} /> },
   {
     title: "Actions",
     kind: "buttons",
