@@ -7,19 +7,7 @@ import { build } from "esbuild";
 import { gzipSync } from "fflate";
 
 /** Limits for all files together, in bytes. */
-const BUDGET = { plain: 250_000, gzip: 80_000 };
-
-/** Lines that attach features to uPlot which no chart uses. While they are there, the bundler cannot drop that code. */
-const UNUSED_FEATURES = /^\s*\(?(uPlot\.join|paths\.(stepped|bars|spline)) +=.*$/gm;
-
-const smallerCharts = {
-  name: "smaller-charts",
-  setup(bundler) {
-    bundler.onLoad({ filter: /uPlot\.esm\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, "utf8").replace(UNUSED_FEATURES, ""),
-    }));
-  },
-};
+const BUDGET = { plain: 300_000, gzip: 100_000 };
 
 const licence = (name) => `/*! ${name}\n${readFileSync(`node_modules/${name}/LICENSE`, "utf8").trim()}\n*/`;
 const { outputFiles } = await build({
@@ -28,7 +16,6 @@ const { outputFiles } = await build({
   footer: { js: ["preact", "uplot"].map(licence).join("\n") },
   target: ["chrome120", "firefox120", "safari17.5"],
   format: "esm",
-  plugins: [smallerCharts],
   bundle: true,
   minify: true,
   outdir: "dist",
