@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { button, fill, inspect, refresh, row, see, submit, visit, withPage } from "./support/browser.js";
+import { button, eventually, fill, inspect, refresh, row, see, submit, visit, withPage } from "./support/browser.js";
 import { startNode } from "./support/nodes.js";
 
 export function testBackups() {
@@ -42,7 +42,10 @@ export function testBackups() {
       assert.doesNotMatch(await node.run("topics"), /invoices/);
       await button(dialog, "Restore").click();
       await see(page, "The restore has begun");
-      assert.match(await node.run("consume invoices --from start -n 1"), /first invoice/);
+      await eventually(async () => {
+        const response = await fetch(`${node.origin}/v1/topics/invoices/partitions/0/records`);
+        assert.match(await response.text(), /first invoice/);
+      });
 
       await visit(page, "backups");
       await button(page, "Restore orders").waitFor();
