@@ -267,9 +267,9 @@ class Run:
             )
             found = client.ask("consume", topic=fresh, partitions=[0], start="earliest", count=len(records))
             same(found["records"], records, fresh)
-            raise
-        finally:
             self.wait_for_topic(topic)
+            raise
+        self.wait_for_topic(topic)
 
     def wait_for_topic(self, topic):
         """Waits until the brokers know a new topic."""
