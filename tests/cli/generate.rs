@@ -121,6 +121,7 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
             // This node has no peer, mirror, subscription or group member, and no failed or deleted record.
             let has_none = [
                 "highwater_peer_silent",
+                "highwater_consumergroup_recent_rebalances",
                 "highwater_disk_time_to_full_seconds",
                 "highwater_mirror_",
                 "highwater_queue_",
