@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use highwater_client::Topic;
 use highwater_client::admin::{Admin, LogDir, NodeDisk, NodeStatus};
 use highwater_text::terminal::escaped;
+use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::silence::ANSWER_TIMEOUT;
@@ -14,6 +15,44 @@ use crate::units::{human_duration, human_size};
 
 /// The maximum number of topics that the warning about a disk names.
 const NAMED_TOPICS: usize = 3;
+
+/// A disk of a node. Sizes are those that `df` shows.
+#[derive(Clone, Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct DiskStatus {
+    /// The id of the node.
+    node: i32,
+    /// Whether the disk holds only the node's journal. Otherwise it holds the data directory.
+    is_journal: bool,
+    /// The node's directory on the disk.
+    path: String,
+    total_bytes: i64,
+    used_bytes: i64,
+    free_bytes: i64,
+    used_percent: i32,
+    /// The time until the node rejects records at the recent rate. Null if the disk is not filling steadily.
+    time_to_full_ms: Option<i64>,
+    /// Whether the disk is so full, or fills so fast, that the health check warns about it.
+    needs_space: bool,
+}
+
+impl DiskStatus {
+    /// Returns the status of each of a node's disks.
+    pub fn of_node(node: i32, disks: &[NodeDisk]) -> Vec<Self> {
+        let status = |disk: &NodeDisk| Self {
+            node,
+            is_journal: disk.is_journal,
+            path: disk.path.clone(),
+            total_bytes: disk.total_bytes,
+            used_bytes: disk.used_bytes,
+            free_bytes: disk.free_bytes,
+            used_percent: disk.used_percent().into(),
+            time_to_full_ms: disk.time_to_full.and_then(|time| time.as_millis().try_into().ok()),
+            needs_space: disk.needs_space,
+        };
+        disks.iter().map(status).collect()
+    }
+}
 
 /// Asks the nodes that are alive for their disks, and returns these by node id. A node that does not answer in time, or
 /// runs an older release, has none.

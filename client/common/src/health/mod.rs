@@ -25,8 +25,8 @@ use highwater_client::{Broker, Client, Topic};
 use tokio::time::timeout;
 
 use self::causes::Symptoms;
+use self::disks::DiskStatus;
 use self::faults::Faults;
-use crate::json::status::DiskStatus;
 use crate::remote::{BucketSummary, Remote};
 use crate::silence::{ANSWER_TIMEOUT, first_answer, silent_brokers};
 

@@ -1,7 +1,9 @@
 //! Nodes, the moves of partitions between them, and events.
 
-use highwater_client::admin::{Event, NodeDisk, NodeStatus, PartitionMove};
+use highwater_client::admin::{Event, NodeStatus, PartitionMove};
 use serde::Serialize;
+
+pub use crate::health::disks::DiskStatus;
 
 /// What the controller knows about a node. All fields are null for a broker of Apache Kafka.
 #[derive(Default, Serialize)]
@@ -18,44 +20,6 @@ pub struct NodeReport {
 impl From<&NodeStatus> for NodeReport {
     fn from(node: &NodeStatus) -> Self {
         Self { release: node.release.clone(), log_bytes: node.log_bytes, free_bytes: node.free_bytes }
-    }
-}
-
-/// A disk of a node. Sizes are those that `df` shows.
-#[derive(Clone, Debug, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct DiskStatus {
-    /// The id of the node.
-    node: i32,
-    /// Whether the disk holds only the node's journal. Otherwise it holds the data directory.
-    is_journal: bool,
-    /// The node's directory on the disk.
-    path: String,
-    total_bytes: i64,
-    used_bytes: i64,
-    free_bytes: i64,
-    used_percent: i32,
-    /// The time until the node rejects records at the recent rate. Null if the disk is not filling steadily.
-    time_to_full_ms: Option<i64>,
-    /// Whether the disk is so full, or fills so fast, that the health check warns about it.
-    needs_space: bool,
-}
-
-impl DiskStatus {
-    /// Returns the status of each of a node's disks.
-    pub fn of_node(node: i32, disks: &[NodeDisk]) -> Vec<Self> {
-        let status = |disk: &NodeDisk| Self {
-            node,
-            is_journal: disk.is_journal,
-            path: disk.path.clone(),
-            total_bytes: disk.total_bytes,
-            used_bytes: disk.used_bytes,
-            free_bytes: disk.free_bytes,
-            used_percent: disk.used_percent().into(),
-            time_to_full_ms: disk.time_to_full.and_then(|time| time.as_millis().try_into().ok()),
-            needs_space: disk.needs_space,
-        };
-        disks.iter().map(status).collect()
     }
 }
 
