@@ -7,7 +7,7 @@ use memchr::memmem::Finder;
 
 pub use self::comparison::Comparison;
 
-/// The kinds of conditions.
+/// The kinds of conditions by which a filter selects records.
 pub const KINDS: &[&str] = &["text", "key", "header", "where"];
 /// Most conditions of one filter.
 pub const CONDITIONS: usize = 16;

@@ -59,7 +59,7 @@ pub struct DiskPolicy {
 pub struct LeastSizes {
     /// The least bytes of background work that may be at the device at a time.
     pub window_bytes: u64,
-    /// A log with fewer bytes in a flush is always journalled.
+    /// The fewest new bytes for which a flush may fsync a log's segment directly. Fewer always go through the journal.
     pub segment_sync_bytes: usize,
 }
 

@@ -33,6 +33,6 @@ pub trait Outbox {
     fn notify_reader(&mut self);
     /// Frames wait in [`Node::peer_queue`](crate::Node::peer_queue) of this node.
     fn notify_peer(&mut self, node_id: i32);
-    /// Requests to other nodes wait in [`Node::take_requests`](crate::Node::take_requests).
+    /// Signals that requests to other nodes are ready in [`Node::take_requests`](crate::Node::take_requests).
     fn notify_requests(&mut self);
 }

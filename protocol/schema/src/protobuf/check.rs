@@ -213,7 +213,7 @@ fn standard_options(name: &str, message: &Message) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a field of a message has the type of a standard option.
+/// Whether a field of a message has the type `kind`, which one of Protobuf's built-in options requires.
 fn has_type(message: &Message, field: &Field, kind: Kind) -> bool {
     match kind {
         Kind::Message(_) => true,

@@ -314,7 +314,8 @@ fn put(bytes: &mut Vec<u8>, position: usize, written: &[u8]) {
 }
 
 impl DiskState {
-    /// A copy without the injected faults.
+    /// Returns the disk after a kill of the process: all files with their unsynced writes, and none of the injected
+    /// faults.
     fn crashed(&self) -> Self {
         Self {
             files: self.files.clone(),

@@ -14,7 +14,8 @@ use crate::rejection::Rejection;
 /// A request to promote topics of a mirror.
 #[derive(Clone, PartialEq, Message)]
 pub struct Promotion {
-    /// The names of the topics, each with the number of partitions that were compared with the source.
+    /// The mirrored topics to promote, each with the number of its partitions that were found to have caught up with
+    /// the source.
     #[prost(btree_map = "string, uint32", tag = "1")]
     pub topics: BTreeMap<String, u32>,
     /// Whether these are all the remaining topics, so that the mirror is promoted as a whole and copies no new topics.

@@ -55,7 +55,8 @@ impl Promotions {
         }
     }
 
-    /// Panics if a round of requests runs without a pause before the next one.
+    /// Panics if the end offsets of promoted partitions are being requested, and no time is set for the next round of
+    /// requests.
     pub(crate) fn check_invariants(&self) {
         let round = self.round.lock();
         assert!(round.asked.is_empty() || round.next_round > Monotonic(0), "the next round has no pause before it");
