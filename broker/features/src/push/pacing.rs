@@ -52,8 +52,7 @@ impl Pacing {
         self.failures >= PUSH_FAILURES || self.may_reject_everything()
     }
 
-    /// Whether the endpoint has blamed so many requests in a row that it is unclear if it rejects everything, or only
-    /// the oldest records.
+    /// Whether repeated rejections leave it unclear if the endpoint rejects everything, or only the oldest records.
     pub(super) fn may_reject_everything(&self) -> bool {
         self.failed_probes.is_some()
     }

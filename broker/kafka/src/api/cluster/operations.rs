@@ -20,8 +20,8 @@ use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
 /// Asks the nodes for their disk usage, and returns the answers that arrive in time. They list all replicas if
 /// `of_all_replicas`, and otherwise those of moving partitions.
 ///
-/// It then waits briefly until this node's image is as new as those of the nodes that answered, so that a client that
-/// asks one node after another does not see older state.
+/// The call then waits briefly until this node's image is as new as those of the nodes that answered, so that a
+/// client that asks one node after another does not see older state.
 pub(crate) async fn usage(server: &Server, of_all_replicas: bool) -> BTreeMap<i32, NodeUsage> {
     let replies = server.cluster().act(|actions| server.node().request_usage(of_all_replicas, actions));
 

@@ -103,7 +103,7 @@ impl Activity {
         self.add_to_client(client, Usage { requests: 1, ..Usage::default() }, None, self.now_ms());
     }
 
-    /// Counts records that were written to a partition or read from it, whoever did that.
+    /// Counts records that were written to a partition or read from it, by any client or by the node itself.
     pub fn count_partition_traffic(&self, direction: Direction, volume: Volume) {
         let usage = Usage { requests: 1, ..bytes(direction, volume.bytes) };
         self.add_to_partition((volume.topic_id, volume.partition), usage, self.now_ms());
