@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { see, visit, withPage } from "./support/browser.js";
+import { eventually, see, visit, withPage } from "./support/browser.js";
 import { TARGET } from "./support/nodes.js";
 
 const LONG_NAME = "warehouse.stock-reservations.v2";
@@ -27,13 +27,16 @@ function faults() {
   return [...broken, ...overflowing].map((element) => `${element.tagName}: ${element.textContent.slice(0, 40)}`);
 }
 
+/** Waits until the page has no faults. A chart follows the size of its window only in the next frame. */
+const seeNoFaults = (page, what) => eventually(async () => assert.deepEqual(await page.evaluate(faults), [], what));
+
 /** Checks the page as it is at the widths of a tablet and of half a screen, and saves screenshots. */
 export async function assertFits(page, name) {
   const before = page.viewportSize();
   for (const width of [768, 960]) {
     await page.setViewportSize({ width, height: 720 });
     await page.screenshot({ path: join(TARGET, `console/${name}-${width}.png`), fullPage: true, caret: "initial" });
-    assert.deepEqual(await page.evaluate(faults), [], `${name} at ${width} px`);
+    await seeNoFaults(page, `${name} at ${width} px`);
   }
   await page.setViewportSize(before);
 }
@@ -50,7 +53,7 @@ export function testLayout(node) {
           if (place === "topics" && [768, 960].includes(width)) {
             await page.screenshot({ path: join(TARGET, `console/topics-${width}.png`) });
           }
-          assert.deepEqual(await page.evaluate(faults), [], `${place} at ${width} px`);
+          await seeNoFaults(page, `${place} at ${width} px`);
         }
       }
     });
