@@ -217,7 +217,7 @@ impl Admin {
 
         let response = connection.call(request).await?;
         let is_about_cluster = response.error_code == ErrorCode::ClusterAuthorizationFailed.number();
-        let topic = request.topic.as_deref().filter(|_| !is_about_cluster);
+        let topic = if is_about_cluster { None } else { request.topic.as_deref() };
         let what = || topic.map_or_else(|| "describing clients".to_owned(), |topic| format!("topic {topic}"));
         let checked = check_code(response.error_code, what, None);
         checked.needs(&self.client, Operation::Describe, topic.unwrap_or_default())?;

@@ -110,7 +110,10 @@ impl NewestRecords {
     /// Returns the time that a record has to exceed to be kept, once a limit is reached.
     pub(super) fn threshold(&self) -> Option<i64> {
         let is_full = self.records.len() >= self.max_records || self.bytes >= self.max_bytes;
-        self.records.back().filter(|_| is_full).map(|oldest| oldest.order_time)
+        if !is_full {
+            return None;
+        }
+        self.records.back().map(|oldest| oldest.order_time)
     }
 
     /// Adds a record after all those whose `order_time` is the same or later.

@@ -161,7 +161,8 @@ impl Activity {
 
         if self.may_log(client, |history| &mut history.throttling_logged_ms, now_ms) {
             let ClientName { user, client_id, address } = &client.name;
-            let (user, client_id) = (user.as_str(), client_id.as_str());
+            let user = user.as_str();
+            let client_id = client_id.as_str();
             tracing::info!(target: LOG_TARGET, user, client_id, %address, quota, pause_ms, "a quota throttles a client");
         }
     }
@@ -273,8 +274,10 @@ impl Activity {
     fn log_rejection(&self, client: &ActiveClient, api: ApiKey, code: ErrorCode, topic: &str, now_ms: u64) {
         if self.may_log(client, |history| &mut history.rejection_logged_ms, now_ms) {
             let ClientName { user, client_id, address } = &client.name;
-            let (user, client_id) = (user.as_str(), client_id.as_str());
-            let (api, error) = (api.name(), code.name());
+            let user = user.as_str();
+            let client_id = client_id.as_str();
+            let api = api.name();
+            let error = code.name();
             tracing::info!(target: LOG_TARGET, user, client_id, %address, api, topic, error, "a client gets an error");
         }
     }

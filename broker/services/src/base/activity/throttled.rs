@@ -39,7 +39,8 @@ impl ThrottledClients {
     pub(super) fn write(&self, page: &mut Page) {
         page.family(METRIC, "counter", "Time for which a quota has throttled a client.");
         for ((user, client_id, quota), throttled) in &self.0 {
-            let (user, client_id) = (escape_label(user), escape_label(client_id));
+            let user = escape_label(user);
+            let client_id = escape_label(client_id);
             let labels = format!("user=\"{user}\",client_id=\"{client_id}\",quota=\"{quota}\"");
             page.sample(METRIC, &labels, throttled.sum.as_secs_f64());
         }
