@@ -231,7 +231,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Subscription {{ or $labels.subscription `(hidden)` }} has stopped delivering records"
-          description: "Run `highwater subscription describe` to see why."
+          description: "Run `highwater subscription describe` to see why. It may be paused."
       - alert: HighwaterMirrorStopped
         expr: >-
           count by (job, mirror, state)

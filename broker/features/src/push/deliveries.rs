@@ -107,8 +107,10 @@ impl Deliveries {
         page.each("highwater_subscription_in_flight", help, &all, |delivery| {
             i64::try_from(delivery.partitions.lock().values().map(|status| status.in_flight).sum::<usize>()).ok()
         });
-        let help = "Partitions led here whose delivery is blocked or stopped until somebody acts.";
-        page.each("highwater_subscription_stopped", help, &all, |delivery| i64::try_from(delivery.halted()).ok());
+        let help = "Partitions led here whose delivery is blocked, stopped or paused until somebody acts.";
+        page.each("highwater_subscription_stopped", help, &all, |delivery| {
+            i64::try_from(delivery.halted() + delivery.paused()).ok()
+        });
     }
 }
 
@@ -170,6 +172,10 @@ impl TopicDelivery {
 
     fn halted(&self) -> usize {
         self.partitions.lock().values().filter(|status| is_halted(status.state)).count()
+    }
+
+    fn paused(&self) -> usize {
+        self.partitions.lock().values().filter(|status| status.state == DeliveryState::Paused).count()
     }
 }
 
