@@ -141,13 +141,12 @@ impl Restore {
             "These did not get their offsets, because a group of another type has their id",
             taken,
         );
-        for mut subscription in unsure {
-            if subscription.is_paused {
+        for subscription in unsure {
+            if subscription.is_paused_on_purpose() {
                 continue;
             }
-            subscription.is_paused = true;
-            subscription.revision += 1;
-            change_cluster(&self.backups, requests::PutSubscription(Box::new(subscription))).await?;
+            let paused = subscription.with_paused(true);
+            change_cluster(&self.backups, requests::PutSubscription(Box::new(paused))).await?;
         }
         Ok(())
     }

@@ -18,7 +18,8 @@ impl Subscription {
     /// Returns the subscription as a restore creates it: paused, and without its secret settings and the query of its
     /// URL.
     pub(in crate::controller) fn without_secrets(&self) -> SubscriptionChange {
-        let mut saved = Self { is_paused: true, revision: 1, replaced_secret: None, ..self.clone() };
+        let mut saved =
+            Self { is_paused: true, is_paused_by_deletion: false, revision: 1, replaced_secret: None, ..self.clone() };
         saved.missing.extend(saved.given.extract_if(.., |name, _| !is_public_setting(name)).map(|(name, _)| name));
         if let Some(url) = saved.given.get_mut(URL)
             && let Some(query) = url.find('?')

@@ -60,6 +60,7 @@ impl Edit<'_> {
             id,
             revision: 1,
             is_paused: false,
+            is_paused_by_deletion: false,
             topics: topics_of(&given),
             owner: self.owner.clone(),
             owner_state: OwnerState::Present,
@@ -151,7 +152,7 @@ impl Edit<'_> {
 impl Subscription {
     /// Returns the next revision, paused or resumed. The owner stays, because nothing else changes.
     pub fn with_paused(&self, is_paused: bool) -> Self {
-        Self { is_paused, revision: self.revision + 1, ..self.clone() }
+        Self { is_paused, is_paused_by_deletion: false, revision: self.revision + 1, ..self.clone() }
     }
 }
 

@@ -16,6 +16,11 @@ impl Subscription {
         user.is_some_and(|user| image.security.credentials.of_user(user).is_some())
     }
 
+    /// Whether the subscription is paused for another reason than the deletion of its owner.
+    pub fn is_paused_on_purpose(&self) -> bool {
+        self.is_paused && !self.is_paused_by_deletion
+    }
+
     /// Fails if the subscription's owner was deleted, unless a user of that name exists again.
     pub fn check_owner(&self, image: &Image) -> Result<(), Rejection> {
         if self.owner_state != OwnerState::Deleted || self.has_owner_password(image) {
@@ -36,7 +41,9 @@ pub(in crate::controller) fn pause_those_of(image: &Image, user: &str) -> Vec<Ch
     let mut changes = Vec::new();
     for subscription in image.subscriptions() {
         if subscription.owner.principal.strip_prefix("User:") == Some(user) && !subscription.owner.is_administrator {
-            let paused = Subscription { owner_state: OwnerState::Deleted, ..subscription.with_paused(true) };
+            let mut paused = subscription.with_paused(true);
+            paused.owner_state = OwnerState::Deleted;
+            paused.is_paused_by_deletion = image.has_pause_reasons() && !subscription.is_paused_on_purpose();
             changes.push(Kind::Subscription(Box::new(paused.as_change())).into());
         }
     }

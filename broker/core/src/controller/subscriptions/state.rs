@@ -24,6 +24,8 @@ pub struct Subscription {
     pub revision: u64,
     /// Whether delivery is paused. Only then may its group be reset.
     pub is_paused: bool,
+    /// Whether the deletion of its owner is the only reason for the pause, so that a new owner may end it.
+    pub is_paused_by_deletion: bool,
     /// The names of its topics, which need not exist.
     pub topics: Vec<String>,
     /// The user who last changed the subscription's settings.
@@ -104,6 +106,7 @@ impl Subscription {
             id: uuid_of(&change.id),
             revision: change.revision,
             is_paused: change.is_paused,
+            is_paused_by_deletion: change.is_paused_by_deletion,
             topics: topics_of(&change.settings),
             owner: Owner {
                 principal: change.principal,
@@ -127,6 +130,7 @@ impl Subscription {
             id: self.id.as_bytes().to_vec(),
             revision: self.revision,
             is_paused: self.is_paused,
+            is_paused_by_deletion: self.is_paused_by_deletion,
             settings: self.given.clone(),
             principal: self.owner.principal.clone(),
             address: self.owner.address.to_string(),

@@ -37,6 +37,8 @@ pub(in crate::controller) struct SubscriptionChange {
     pub(super) owner_state: i32,
     #[prost(bool, tag = "14")]
     pub(super) has_token: bool,
+    #[prost(bool, tag = "15")]
+    pub(super) is_paused_by_deletion: bool,
 }
 
 /// Omits the secrets, which must never be printed.
