@@ -31,6 +31,8 @@ pub struct Subscription {
     pub owner: String,
     /// Whether the subscription is paused.
     pub is_paused: bool,
+    /// Whether the subscription is paused only because its owner was deleted, and not because somebody has paused it.
+    pub is_paused_by_deletion: bool,
     /// All settings in force, defaults included.
     pub settings: Vec<SubscriptionSetting>,
     /// The delivery status of each partition, ordered by topic and partition. A partition whose leader did not answer
@@ -155,8 +157,7 @@ impl Admin {
 
     /// Returns the subscriptions that the client may see, by name, without their partitions. Asks one node.
     pub async fn list_subscriptions(&self) -> Result<Vec<Subscription>> {
-        let request = DescribeSubscriptionsRequest { names: None, include_partitions: false };
-        subscriptions_of(self.client.call_any(&request).await?)
+        subscriptions_of(self.client.call_any(&DescribeSubscriptionsRequest::default()).await?)
     }
 
     /// Returns a subscription with its partitions. Fails with [`ErrorCode::ResourceNotFound`](crate::ErrorCode) if there
@@ -169,7 +170,7 @@ impl Admin {
     /// Returns these subscriptions, or all that the client may see, with their partitions. Asks all nodes.
     pub async fn describe_subscriptions(&self, names: Option<&[&str]>) -> Result<Vec<Subscription>> {
         let names = names.map(|names| names.iter().map(|name| (*name).to_owned()).collect());
-        let request = DescribeSubscriptionsRequest { names, include_partitions: false };
+        let request = DescribeSubscriptionsRequest { names, ..DescribeSubscriptionsRequest::default() };
         let mut subscriptions = subscriptions_of(self.client.call_any(&request).await?)?;
         if subscriptions.is_empty() {
             return Ok(subscriptions);
@@ -235,6 +236,7 @@ fn subscriptions_of(response: DescribeSubscriptionsResponse) -> Result<Vec<Subsc
             name: described.name,
             owner: described.owner,
             is_paused: described.is_paused,
+            is_paused_by_deletion: described.is_paused_by_deletion,
             settings: described.settings.into_iter().map(setting).collect(),
             partitions: Vec::new(),
             unanswered: BTreeMap::new(),

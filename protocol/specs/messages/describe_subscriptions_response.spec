@@ -22,3 +22,9 @@ message DescribeSubscriptionsResponse key=32007 response versions=0-0 flexible=0
       in_flight i32 0+
       last_error string 0+ nullable=0+ default=null
       last_error_ms i64 0+ default=-1
+    is_paused_by_deletion bool 0+ tag=0
+  lists_dependents bool 0+ tag=0
+  dependents []DescribedDependent 0+ tag=1
+    owner string 0+
+    group string 0+
+    is_subscription bool 0+

@@ -2,6 +2,7 @@
 
 use highwater_client::Client;
 use highwater_client::admin::AclFilter;
+use highwater_common::dependents;
 use serde_json::json;
 
 use crate::connect::Connect;
@@ -26,14 +27,15 @@ pub struct DeleteArguments {
 
 /// Runs `user delete`.
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
+    let client = arguments.connect.client().await?;
+    confirm::warn(&dependents::warnings(&client, &arguments.users).await);
     let list = arguments.users.join(", ");
     confirm::destruction(&format!("delete the users {list}"), arguments.yes)?;
-    let client = arguments.connect.client().await?;
+
     for user in &arguments.users {
         client.admin().delete_user(user).await?;
         let object = json!({ "user": user, "result": "deleted" });
         output::changed(arguments.json, &object, &format!("deleted user {}", output::escaped(user)))?;
-        mention_subscriptions(&client, user).await;
         mention_acls(&client, user).await;
         mention_groups(&client, user).await;
     }
@@ -46,25 +48,6 @@ async fn mention_acls(client: &Client, user: &str) {
     // Fails where ACLs are off.
     if client.admin().list_acls(&filter).await.is_ok_and(|left| !left.is_empty()) {
         eprintln!("the ACLs of {user} remain: delete them with `highwater acl remove {}`", acl::quoted(user));
-        if client.admin().list_configured_groups().await.is_ok_and(|groups| !groups.is_empty()) {
-            eprintln!(
-                "dead letters that {user} has set up need those ACLs: first repeat `group alter --dead-letter` as another user"
-            );
-        }
-    }
-}
-
-/// Prints a note for each subscription that a deleted user owns. In older releases, such subscriptions keep delivering.
-async fn mention_subscriptions(client: &Client, user: &str) {
-    // Fails with Apache Kafka.
-    for subscription in client.admin().list_subscriptions().await.unwrap_or_default() {
-        if subscription.owner == acl::principal(user) {
-            let name = &subscription.name;
-            let state = if subscription.is_paused { "is paused, and keeps its position" } else { "still delivers" };
-            eprintln!(
-                "this user's subscription {name} {state}: delete it, or become its owner with `highwater subscription alter {name} --url URL`"
-            );
-        }
     }
 }
 

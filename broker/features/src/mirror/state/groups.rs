@@ -426,7 +426,7 @@ pub fn position_group(subscription: &str) -> String {
 
 /// Returns the names of the source's push subscriptions, or `None` if the source is not a Highwater cluster.
 pub(super) async fn subscriptions(client: &Client) -> Result<Option<BTreeSet<String>>, Error> {
-    let request = |_| DescribeSubscriptionsRequest { names: None, include_partitions: false };
+    let request = |_| DescribeSubscriptionsRequest::default();
     match call(client, Target::Any, i16::MAX, request).await {
         Ok(response) => Ok(Some(response.subscriptions.into_iter().map(|subscription| subscription.name).collect())),
         Err(error) if is_unsupported(&error) => Ok(None),

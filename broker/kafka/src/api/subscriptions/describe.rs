@@ -1,7 +1,9 @@
 //! DescribeSubscriptions (key 32007): returns subscriptions without their secrets, and what this node does for the partitions
-//! that it leads.
+//! that it leads. On request, it lists the subscriptions and dead-letter queues that depend on a user instead.
 
-use highwater_core::controller::subscriptions::{SettingValue, Subscription, not_found};
+use highwater_core::config::declared::group::LETTER_TOPIC;
+use highwater_core::controller::image::ResourceType;
+use highwater_core::controller::subscriptions::{Owner, SettingValue, Subscription, not_found};
 use highwater_core::queue::QueueId;
 use highwater_core::rejection::Rejection;
 use highwater_features::push::deliveries::PartitionStatus;
@@ -9,7 +11,7 @@ use highwater_features::server::Server;
 use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_subscriptions_response::{
-    DescribedDelivery, DescribedSetting, DescribedSubscription,
+    DescribedDelivery, DescribedDependent, DescribedSetting, DescribedSubscription,
 };
 use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
 use highwater_protocol::subscription::DeliveryState;
@@ -24,6 +26,10 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsReq
     context.respond_broad(move |context| {
         let image = context.server.image();
         let rights = context.rights(&image);
+        if request.include_dependents {
+            return dependents(&rights);
+        }
+
         let leader = request.include_partitions.then_some(&*context.server);
         let subscriptions = match request.names {
             Some(names) if names.len() > DESCRIBED_SUBSCRIPTIONS => return too_many(names.len()),
@@ -37,6 +43,36 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsReq
         };
         DescribeSubscriptionsResponse { subscriptions, ..Default::default() }
     })
+}
+
+/// Lists the subscriptions and dead-letter queues that run with a user's permissions. This needs a permission on the
+/// cluster, because an administrator of users need not have one on their groups.
+fn dependents(rights: &Rights<'_>) -> DescribeSubscriptionsResponse {
+    if let Err(code) = rights.require(Describe, Resource::Cluster) {
+        return DescribeSubscriptionsResponse {
+            error_code: code.number(),
+            error_message: Some(missing_right(Describe)),
+            ..Default::default()
+        };
+    }
+
+    let image = rights.image;
+    let mut dependents = Vec::new();
+    for subscription in image.subscriptions() {
+        if !subscription.owner.is_administrator {
+            let owner = subscription.owner.principal.clone();
+            dependents.push(DescribedDependent { owner, group: subscription.name.clone(), is_subscription: true });
+        }
+    }
+    for group in image.configured_resources(ResourceType::Group) {
+        let settings = image.settings(ResourceType::Group, group);
+        if LETTER_TOPIC.get(settings).is_some()
+            && let Some(Owner { principal, is_administrator: false, .. }) = Owner::of_group(settings)
+        {
+            dependents.push(DescribedDependent { owner: principal, group: group.to_owned(), is_subscription: false });
+        }
+    }
+    DescribeSubscriptionsResponse { lists_dependents: true, dependents, ..Default::default() }
 }
 
 fn too_many(names: usize) -> DescribeSubscriptionsResponse {
@@ -69,6 +105,7 @@ fn described(subscription: &Subscription, leader: Option<&Server>) -> DescribedS
         id: subscription.id,
         owner: subscription.owner.principal.clone(),
         is_paused: subscription.is_paused,
+        is_paused_by_deletion: subscription.is_paused_by_deletion,
         settings: subscription.describe().into_iter().map(setting).collect(),
         partitions: leader.map(|server| partitions(server, subscription)).unwrap_or_default(),
         ..Default::default()

@@ -7,7 +7,7 @@ import { useLoad } from "../load";
 import { get, send } from "../request";
 import { queryText, useParameter } from "../router";
 import { Action, Choice, Field, Form, FormAction, type Values } from "../ui/form";
-import { Answer, Badge, Card, Filter, Notice } from "../ui/parts";
+import { Answer, Badge, Card, Filter, Warnings } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 
 /** The operations that each type of resource has. */
@@ -89,11 +89,7 @@ function Create({ close }: { close: () => void }) {
         <Choice label="Permission" name="permission" options={choices(["ALLOW", "DENY"])} />
         <Choice label="Operation" name="operation" options={choices(OPERATIONS[type] ?? [])} />
       </div>
-      {warnings.map((warning) => (
-        <Notice key={warning} tone="warning">
-          {warning}
-        </Notice>
-      ))}
+      <Warnings of={warnings} />
     </Form>
   );
 }

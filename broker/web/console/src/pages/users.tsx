@@ -6,11 +6,16 @@ import { useLoad } from "../load";
 import { send } from "../request";
 import { link, useParameter } from "../router";
 import { Field, FormAction } from "../ui/form";
-import { Answer, Card, Filter } from "../ui/parts";
+import { Answer, Card, Filter, Warnings } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 
 function Password() {
   return <Field label="Password" name="password" type="password" autocomplete="new-password" required />;
+}
+
+function Dependents({ user }: { user: string }) {
+  const warnings = useLoad("user-warnings", { user });
+  return <Answer of={warnings}>{(warnings) => <Warnings of={warnings} />}</Answer>;
 }
 
 function Buttons({ name: user }: User) {
@@ -36,6 +41,7 @@ function Buttons({ name: user }: User) {
         submit={() => send("DELETE", "api/users", { user })}
       >
         <p>The user can no longer log in. Its ACLs remain.</p>
+        <Dependents user={user} />
       </FormAction>
     </>
   );

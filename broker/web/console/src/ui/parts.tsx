@@ -65,6 +65,19 @@ export function Sentence({ text }: { text: string }) {
   return <p>{text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? <code key={part}>{part}</code> : part))}</p>;
 }
 
+/** What the node says about a change, before it is made. */
+export function Warnings({ of }: { of: string[] }) {
+  return (
+    <>
+      {of.map((warning) => (
+        <Notice key={warning} tone="warning">
+          <Sentence text={warning} />
+        </Notice>
+      ))}
+    </>
+  );
+}
+
 /** Whether the answer that a part of the page shows is incomplete or out of date. */
 const InDoubt = createContext(false);
 

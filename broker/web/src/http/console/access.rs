@@ -9,7 +9,7 @@ use highwater_client::admin::{
 use highwater_client::{ErrorCode, ScramMechanism};
 use highwater_common::json::console::{self, NamedAcl};
 use highwater_common::json::status::{LimitStatus, QuotaStatus};
-use highwater_common::{quota_limits, token_denials, user_name};
+use highwater_common::{dependents, quota_limits, token_denials, user_name};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::user_group::{TOKEN_GROUP, TokenGroups};
 use highwater_services::security::access::Resource;
@@ -52,6 +52,13 @@ pub(super) async fn change_password(caller: Caller, Json(wanted): Json<Credentia
 #[derive(Deserialize)]
 pub(super) struct UserName {
     user: String,
+}
+
+/// Returns the warnings that the console shows before it deletes a user.
+pub(super) async fn user_warnings(caller: Caller, query: Query) -> Answer<Vec<String>> {
+    let users = [required(&query, "user")?.to_owned()];
+    let client = caller.client().await?;
+    answer(dependents::warnings(&client, &users).await)
 }
 
 pub(super) async fn delete_user(caller: Caller, Json(UserName { user }): Json<UserName>) -> Changed {

@@ -51,6 +51,7 @@ struct Answers {
     transactions: console::TransactionList,
     /// The principals of the members, by the name of their group.
     user_groups: BTreeMap<String, Vec<String>>,
+    user_warnings: Vec<String>,
     users: Vec<console::User>,
 }
 

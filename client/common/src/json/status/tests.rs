@@ -30,7 +30,7 @@ const SUBJECTS: [Subject; 5] = [
             "common/src/json/console/queues.rs",
             "cli/src/subscription/describe.rs",
         ],
-        omitted: &["is_paused", "since_ms"],
+        omitted: &["is_paused", "is_paused_by_deletion", "since_ms"],
     },
     Subject {
         file: "remote_storage.rs",
