@@ -1,8 +1,4 @@
 //! Finds the newest committed records of a key, as `highwater get` does, but within limits of time and bytes.
-//!
-//! A lookup counts as a search: it takes one of their places, has a thread with the lowest priority, and shares their cores.
-
-use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::http::header::CONTENT_TYPE;
@@ -12,27 +8,23 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use highwater_common::json::http::{DecodedRecord, Encoding, Format};
 use highwater_common::keys::limits::HISTORY_RECORDS;
-use highwater_common::keys::{Key, KeyHistory, KeyLookup, LookupLimits, ScanThreads};
+use highwater_common::keys::{Key, KeyHistory, KeyLookup, LookupLimits};
 use highwater_features::record_schemas::limits::DECODING_BYTES;
 use highwater_features::record_schemas::{SchemaIds, reserve_for_json};
-use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::frame::Part;
-use highwater_services::base::platform;
-use highwater_services::base::sharing::{CallerId, Pool};
-use tokio::sync::oneshot;
 
 use super::answer::RecordsAnswer;
 use super::encoding::{OF_KEYS, WriteSchemas};
 use super::format;
 use super::reader::{RecordReader, TopicPartition};
-use super::search::NICENESS;
+use super::search_thread::{self, SearchCores};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::limits::{
     DECODING_SCHEMAS, HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, LOOKUP_FETCHES, LOOKUP_MATCH_BYTES, LOOKUP_SCAN_BYTES,
-    LOOKUP_TIME, SEARCHES,
+    LOOKUP_TIME,
 };
 use crate::http::ticket::ReadingCaller;
 
@@ -66,40 +58,14 @@ pub(in crate::http) async fn lookup(
     let caller = reader.caller.clone();
     let key = key(&caller, &topic, &query).await?;
 
-    let caller_id = caller.memory.caller_id();
-    let Some(mut place) = port.records.searches.claim_place(caller_id).await else {
-        return Err(HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again")));
+    let work = move |caller: Caller, cores: SearchCores| async move {
+        let client = caller.client().await?;
+        let partitions = Some(partitions.as_slice());
+        let lookup = KeyLookup { client: &client, topic: &topic, key, partitions, max, limits: LIMITS };
+        let history = lookup.run(&cores).await?;
+        body(&caller, &topic, format, history).await
     };
-    caller.memory.reserve(MEMORY_BYTES).await?;
-
-    let cores = SearchCores { pool: Arc::clone(&port.records.search_cores), caller_id };
-    let (mut sender, receiver) = oneshot::channel();
-    let runtime = tokio::runtime::Handle::current();
-    let run = move || {
-        platform::set_thread_niceness(NICENESS);
-        let work = async {
-            let client = caller.client().await?;
-            let partitions = Some(partitions.as_slice());
-            let lookup = KeyLookup { client: &client, topic: &topic, key, partitions, max, limits: LIMITS };
-            let history = lookup.run(&cores).await?;
-            body(&caller, &topic, format, history).await
-        };
-        let outcome: Result<Vec<u8>, HttpError> = runtime.block_on(async {
-            tokio::select! {
-                () = sender.closed() => Ok(Vec::new()),
-                () = caller.ended() => Err(caller.why_ended()),
-                () = place.reclaimed() => Err(HttpError::busy("a caller with fewer searches needs this place: try again")),
-                outcome = work => outcome,
-            }
-        });
-        // This fails only if the caller has left.
-        drop(sender.send(outcome));
-    };
-    let spawned = std::thread::Builder::new().name("lookup".to_owned()).spawn(run);
-    spawned.map_err(|error| HttpError::busy(format!("cannot start a thread: {error}")))?;
-
-    let failed = |_| HttpError::new(ErrorCode::UnknownServerError, "failed to look up the key: see the node's log");
-    let json = receiver.await.map_err(failed)??;
+    let json = search_thread::run(&port, caller, MEMORY_BYTES, work).await?;
     Ok(([(CONTENT_TYPE, "application/json")], json).into_response())
 }
 
@@ -158,17 +124,4 @@ async fn body(caller: &Caller, topic: &str, format: Format, history: KeyHistory)
     let mut trailer = history.trailer();
     trailer.limit_reached |= answer.count() < history.records.len();
     Ok(answer.finish(&trailer))
-}
-
-/// Scans batches on the lookup's own thread, whenever it is its turn on the cores for searches.
-struct SearchCores {
-    pool: Arc<Pool>,
-    caller_id: CallerId,
-}
-
-impl ScanThreads for SearchCores {
-    async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        let _core = self.pool.take(self.caller_id, 1).await;
-        work()
-    }
 }

@@ -17,6 +17,7 @@ mod reader;
 pub(super) mod rest_proxy;
 mod scan;
 pub(super) mod search;
+pub(super) mod search_thread;
 pub(super) mod tail;
 
 use std::sync::Arc;
