@@ -27,7 +27,7 @@ pub struct CreateArguments {
     #[arg(short, long, alias = "replication-factor", value_name = "N", value_parser = units::number::<i16>(1))]
     replicas: Option<i16>,
     /// Set a setting of the topic, as in retention.ms=7d or segment.bytes=1GiB.
-    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = setting)]
+    #[arg(short, long = "config", visible_alias = "set", visible_short_alias = 's', value_name = "KEY=VALUE", value_parser = setting)]
     configs: Vec<(String, String)>,
     /// Succeed if the topic exists already.
     #[arg(long)]
