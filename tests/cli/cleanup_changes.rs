@@ -147,6 +147,26 @@ fn a_compacted_topic_with_records_gets_partitions_only_with_consent() {
     }
 }
 
+/// Added partitions moved most keys, and neither the commands nor the plan of `apply` said so.
+#[test]
+fn a_topic_with_keys_gets_partitions_after_a_warning() {
+    let broker = TestNode::start(&[]);
+    run(&broker, "topic create orders logs empty -p 2", "");
+    fill(&broker, "orders");
+    run(&broker, "produce logs", "a\n");
+    let check = |said: String, total: i32| {
+        let advice = format!("`highwater topic copy orders NEW_TOPIC --partitions {total}`");
+        assert!(said.contains("orders has records with keys") && said.contains(&advice), "{said}");
+        assert_eq!(said.matches("most keys would move").count(), 1, "{said}");
+    };
+
+    let file = "[topics]\norders.partitions = 3\nlogs.partitions = 3\nempty.partitions = 3\n";
+    check(run(&broker, "apply - --dry-run", file).stderr, 3);
+    check(broker.caller().get("/console/api/partition-warnings?topic=orders&total=3").json(200).to_string(), 3);
+    check(run(&broker, "topic add-partitions orders --to 3", "").stderr, 3);
+    check(run(&broker, "topic alter orders logs empty --partitions 4", "").stderr, 4);
+}
+
 /// A user who could change the cluster's retention, but saw no topics, deleted all their records without a question.
 #[test]
 fn a_default_for_hidden_topics_changes_only_with_consent() {

@@ -47,7 +47,12 @@ export function testTopics(node) {
       assert.match(await node.run("topic offsets refunds"), /refunds +1 +1 +1/);
 
       await page.getByRole("link", { name: "Partitions" }).click();
-      await change(page, "Add partitions", { "Partitions in all": "4", "Type “refunds” to confirm": "refunds" });
+      await produce(node, "refunds", [{ key: "r-2", value: "a" }]);
+      await submit(page, "Add partitions", { "Partitions in all": "4", "Type “refunds” to confirm": "refunds" });
+      await see(dialog, "refunds has records with keys");
+      await button(dialog, "Add anyway").click();
+      await dialog.waitFor({ state: "detached" });
+      await node.run("topic trim refunds --offset end --yes");
       await eventually(async () => assert.equal(await page.locator("tbody tr").count(), 4));
       assert.match(await page.locator("tbody .badge").first().innerText(), /^node \d/);
       await inspect(page, "partitions");

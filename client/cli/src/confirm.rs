@@ -2,6 +2,8 @@
 
 use std::io::{BufRead, IsTerminal};
 
+use highwater_common::cleanup::PartitionWarnings;
+
 use crate::failure::Failure;
 
 /// Asks the user to confirm a destructive action. Succeeds with `--yes`, or if the user answers yes at the terminal.
@@ -28,6 +30,11 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
 pub(crate) fn deletion(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
     warn(warnings);
     destruction(what, yes || warnings.is_empty())
+}
+
+/// Prints the warnings about added partitions. They count as a [`deletion`] if a topic is compacted.
+pub(crate) fn growth(warnings: &PartitionWarnings, what: &str, yes: bool) -> Result<(), Failure> {
+    if warnings.needs_consent { deletion(&warnings.texts, what, yes) } else { despite(&warnings.texts, what, yes) }
 }
 
 /// Prints the warnings about a non-destructive change. If there are any, asks for confirmation at a terminal; without a

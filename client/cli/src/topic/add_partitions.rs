@@ -1,6 +1,7 @@
 //! `topic add-partitions`: adds partitions to a topic.
 
-use highwater_client::admin::ChangeMode;
+use highwater_client::admin::{ChangeMode, PartitionTotal};
+use highwater_common::keys::BlockingThreads;
 use highwater_common::{cleanup, units, wording};
 use serde_json::json;
 
@@ -21,7 +22,7 @@ pub struct AddPartitionsArguments {
     /// Check the request without adding partitions.
     #[arg(long)]
     dry_run: bool,
-    /// Add partitions to a compacted topic that has records, without a prompt. A script needs this for such a topic.
+    /// Add partitions to a topic with keys, without a prompt. A script needs this only for a compacted topic.
     #[arg(short, long)]
     yes: bool,
     /// Print a JSON object.
@@ -52,8 +53,9 @@ pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure
 
     let admin = client.admin();
     admin.create_partitions(name, total, ChangeMode::DryRun).await?;
-    let warning = cleanup::added_partitions_warning(&admin, name).await;
-    confirm::deletion(warning.as_slice(), &format!("add partitions to {name}"), arguments.yes || arguments.dry_run)?;
+    let totals = [PartitionTotal { topic: name, total }];
+    let warnings = cleanup::added_partitions_warnings(&client, &totals, &BlockingThreads).await;
+    confirm::growth(&warnings, &format!("add partitions to {name}"), arguments.yes || arguments.dry_run)?;
     if !arguments.dry_run {
         admin.create_partitions(name, total, ChangeMode::Apply).await?;
     }

@@ -1,7 +1,8 @@
 //! `topic alter`: changes the settings of topics, or their number of partitions.
 
 use highwater_client::Client;
-use highwater_client::admin::{ChangeMode, ConfigChange, ConfigResource};
+use highwater_client::admin::{ChangeMode, ConfigChange, ConfigResource, PartitionTotal};
+use highwater_common::keys::BlockingThreads;
 use highwater_common::{cleanup, units};
 use serde_json::json;
 
@@ -23,7 +24,7 @@ pub struct AlterArguments {
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
-    /// Confirm a change that deletes records or moves compacted keys, without a prompt. A script needs this for such a change.
+    /// Confirm a change that deletes records or moves keys, without a prompt. A script needs this to delete records, or to move the keys of a compacted topic.
     #[arg(short, long)]
     yes: bool,
     /// Print JSON, one object per topic.
@@ -59,21 +60,31 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     let changes = arguments.changes.list();
     let names = arguments.topics.all();
 
-    let mut warnings = Vec::new();
+    let mut deletions = Vec::new();
+    let mut totals = Vec::new();
     for name in &names {
         let resource = ConfigResource::Topic(name.clone());
         if let Some(total) = partitions {
             admin.create_partitions(name, total, ChangeMode::DryRun).await?;
-            warnings.extend(cleanup::added_partitions_warning(&admin, name).await);
+            totals.push(PartitionTotal { topic: name, total });
         }
         if !changes.is_empty() {
             check_names(&client, &resource, &changes).await?;
             admin.alter_configs(&resource, &changes, true).await?;
-            warnings.extend(cleanup::warnings(&admin, &[(&resource, &changes)], now_ms()).await);
+            deletions.extend(cleanup::warnings(&admin, &[(&resource, &changes)], now_ms()).await);
         }
     }
+    let mut moves = cleanup::added_partitions_warnings(&client, &totals, &BlockingThreads).await;
+
     let noun = if names.len() == 1 { "topic" } else { "topics" };
-    confirm::deletion(&warnings, &format!("change {noun} {}", names.join(", ")), arguments.yes || arguments.dry_run)?;
+    let what = format!("change {noun} {}", names.join(", "));
+    let yes = arguments.yes || arguments.dry_run;
+    if deletions.is_empty() {
+        confirm::growth(&moves, &what, yes)?;
+    } else {
+        deletions.append(&mut moves.texts);
+        confirm::deletion(&deletions, &what, yes)?;
+    }
 
     for name in &names {
         if !changes.is_empty() && !arguments.dry_run {

@@ -1,41 +1,87 @@
-//! Warns before partitions are added to a compacted topic. Compaction works within one partition, so the old value of
-//! a key that moves stays for ever, even after a tombstone.
+//! Warns before partitions are added to a topic with keys. Most keys then move to another partition, which breaks their
+//! order. Compaction works within one partition, so the old value of such a key also stays for ever.
 
-use highwater_client::admin::{Admin, ConfigResource, OffsetQuery};
-use highwater_client::{Result, StartFrom};
+use std::time::Duration;
 
-use super::Cleanup;
+use futures_util::{StreamExt, stream};
+use highwater_client::admin::{Admin, PartitionTotal};
+use highwater_client::{Client, Result};
+use tokio::time::{Instant, timeout_at};
+
+use super::{Cleanup, TOPICS_PER_REQUEST};
+use crate::keys::limits::PARALLEL_FETCHES;
+use crate::keys::{KeyPresence, ScanThreads, key_presence};
 use crate::wording;
 
-/// Returns the warning for adding partitions to a topic, if it is compacted and has records, or if that is unknown.
-pub async fn added_partitions_warning(admin: &Admin, topic: &str) -> Option<String> {
-    let finding = match has_compacted_records(admin, topic).await {
-        Ok(false) => return None,
-        Ok(true) => "is compacted".to_owned(),
-        Err(error) => format!("may be compacted ({})", wording::client_error(&error)),
-    };
-    Some(format!(
-        "{topic} {finding}, and most keys would move to other partitions, where updates and tombstones no longer \
-         remove their old values: copy the records to a new topic with `produce -p -1` instead"
-    ))
+/// How long the records of all topics together are read. A topic without a result by then may have keys.
+const READ_TIME: Duration = Duration::from_secs(8);
+
+/// What a user should know before partitions are added.
+#[derive(Default)]
+pub struct PartitionWarnings {
+    /// A sentence for each topic that has keys, or may have them.
+    pub texts: Vec<String>,
+    /// Whether one of these topics is compacted, or may be. Even a script has to confirm the change then.
+    pub needs_consent: bool,
 }
 
-async fn has_compacted_records(admin: &Admin, topic: &str) -> Result<bool> {
-    let settings = admin.describe_configs(&ConfigResource::Topic(topic.to_owned()), None, false).await;
-    if settings.as_ref().is_ok_and(|settings| !Cleanup::of(settings).compacts) {
-        return Ok(false);
-    }
+/// Returns the warnings for growing these topics. What the client may not read leads to a warning, not to an error.
+pub async fn added_partitions_warnings(
+    client: &Client,
+    totals: &[PartitionTotal<'_>],
+    threads: &impl ScanThreads,
+) -> PartitionWarnings {
+    let topics: Vec<String> = totals.iter().map(|total| total.topic.to_owned()).collect();
+    let compactions = are_compacted(&client.admin(), &topics).await;
 
-    let mut lookups = Vec::new();
-    for partition in admin.describe_topic(topic).await?.partitions {
-        let bounds = [StartFrom::Earliest, StartFrom::Latest];
-        lookups.extend(bounds.map(|bound| OffsetQuery::new(topic, partition.index, bound)));
-    }
-    let mut bounds = admin.list_offsets_each(&lookups).await?.into_iter();
-    while let (Some(start), Some(end)) = (bounds.next(), bounds.next()) {
-        if start?.offset < end?.offset {
-            return settings.map(|_| true);
+    let deadline = Instant::now() + READ_TIME;
+    let reads = topics.iter().map(|topic| timeout_at(deadline, key_presence(client, topic, threads)));
+    let presences: Vec<_> = stream::iter(reads).buffered(PARALLEL_FETCHES).collect().await;
+
+    let mut warnings = PartitionWarnings::default();
+    for ((total, is_compacted), presence) in totals.iter().zip(compactions).zip(presences) {
+        let presence = presence.unwrap_or_else(|_| KeyPresence::Unknown(format!("no answer within {READ_TIME:?}")));
+        match (presence, is_compacted) {
+            (KeyPresence::NoRecords, _) | (KeyPresence::NoKeys, Ok(false) | Err(_)) => {}
+            (KeyPresence::Keys, Ok(false)) => warnings.warn_of_order(*total, "has records with keys"),
+            (KeyPresence::Unknown(why), Ok(false)) => {
+                warnings.warn_of_order(*total, &format!("may have records with keys ({why})"));
+            }
+            (_, Ok(true)) => warnings.warn_of_compaction(*total, "is compacted"),
+            (_, Err(error)) => {
+                warnings.warn_of_compaction(*total, &format!("may be compacted ({})", wording::client_error(&error)));
+            }
         }
     }
-    Ok(false)
+    warnings
+}
+
+impl PartitionWarnings {
+    fn warn_of_order(&mut self, total: PartitionTotal<'_>, finding: &str) {
+        self.warn(total, finding, "so consumers may read a key's new records before its old ones");
+    }
+
+    fn warn_of_compaction(&mut self, total: PartitionTotal<'_>, finding: &str) {
+        self.warn(total, finding, "where updates and tombstones no longer remove their old values");
+        self.needs_consent = true;
+    }
+
+    fn warn(&mut self, PartitionTotal { topic, total }: PartitionTotal<'_>, finding: &str, effect: &str) {
+        self.texts.push(format!(
+            "{topic} {finding}, and most keys would move to other partitions, {effect}: to avoid that, use \
+             `highwater topic copy {topic} NEW_TOPIC --partitions {total}` instead"
+        ));
+    }
+}
+
+/// Returns for each topic whether it is compacted.
+async fn are_compacted(admin: &Admin, topics: &[String]) -> Vec<Result<bool>> {
+    let mut answers = Vec::new();
+    for topics in topics.chunks(TOPICS_PER_REQUEST) {
+        let described = admin.describe_topic_configs(topics).await;
+        for settings in described.unwrap_or_else(|error| vec![Err(error); topics.len()]) {
+            answers.push(settings.map(|settings| Cleanup::of(&settings).compacts));
+        }
+    }
+    answers
 }

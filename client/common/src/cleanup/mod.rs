@@ -1,4 +1,5 @@
-//! Says how many records a change of settings deletes, before it is made. It reads offsets and sizes, and no records.
+//! Says how many records a change of settings deletes, before it is made. It counts by offsets and sizes.
+//! It also warns before added partitions move the keys of a topic.
 //!
 //! Invariant: what cannot be counted gets a warning, too.
 
@@ -14,7 +15,7 @@ use highwater_client::admin::{Admin, ConfigChange, ConfigResource};
 use highwater_client::internal::AdminSynonymsExt;
 use highwater_client::{Error, Result, Topic};
 
-pub use self::added_partitions::added_partitions_warning;
+pub use self::added_partitions::{PartitionWarnings, added_partitions_warnings};
 use self::count::Tightening;
 pub use self::settings::Cleanup;
 use self::settings::{Layers, SETTINGS};

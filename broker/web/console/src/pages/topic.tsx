@@ -1,18 +1,19 @@
 // One topic: its messages, partitions, schemas, settings, groups and clients.
 
+import { useState } from "preact/hooks";
 import type { Partition, TopicDetails } from "../api";
 import { count, number, size, sum } from "../format";
 import { useLoad } from "../load";
 import { Messages } from "../messages/messages";
 import { Produce } from "../messages/produce";
-import { send } from "../request";
-import { go } from "../router";
+import { get, send } from "../request";
+import { go, queryText } from "../router";
 import { useTopicSubjects } from "../schemas/registry";
 import { SubjectTable } from "../schemas/subjects";
 import { useAllowed, useMay } from "../session";
 import { type Log, rateColumns, type Throughput, ThroughputCharts, useThroughput } from "../throughput";
-import { Field, FormAction } from "../ui/form";
-import { Answer, Badge, Card, Heading, Tabs } from "../ui/parts";
+import { Action, Field, Form, FormAction, type Values } from "../ui/form";
+import { Answer, Badge, Card, Heading, Tabs, Warnings } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 import { PartitionsInBucket } from "./bucket";
 import { GroupTable } from "./groups";
@@ -56,6 +57,33 @@ function logsOf(details: TopicDetails): Log[] {
   return details.partitions.map((partition) => ({ ...partition, id: logId(details, partition) }));
 }
 
+function AddPartitions({ topic, details, close }: Props & { close: () => void }) {
+  const [warnings, setWarnings] = useState<string[]>([]);
+  // The first click only shows the warnings, if there are any.
+  const add = async ({ total }: Values) => {
+    if (warnings.length === 0) {
+      const found = await get<string[]>(`api/partition-warnings${queryText({ topic, total })}`);
+      if (found.length > 0) return setWarnings(found);
+    }
+    await send("POST", "api/partitions", { topic, total: Number(total) });
+    close();
+  };
+  return (
+    <Form verb={warnings.length > 0 ? "Add anyway" : "Add"} confirm={topic} submit={add} cancel={close}>
+      <Field
+        label="Partitions in all"
+        name="total"
+        type="number"
+        min={details.partitions.length + 1}
+        max={1_000_000}
+        required
+        hint="Partitions cannot be removed again."
+      />
+      <Warnings of={warnings} />
+    </Form>
+  );
+}
+
 function Partitions({ topic, details, throughput }: Props & { throughput: Throughput }) {
   const { partitions, allowed, is_internal } = details;
   const columns = [
@@ -64,22 +92,7 @@ function Partitions({ topic, details, throughput }: Props & { throughput: Throug
     ...rateColumns<Partition>(throughput, (partition) => logId(details, partition), false),
   ];
   const add = allowed.includes("ALTER") && !is_internal && (
-    <FormAction
-      label="Add partitions"
-      verb="Add"
-      confirm={topic}
-      submit={({ total }) => send("POST", "api/partitions", { topic, total: Number(total) })}
-    >
-      <Field
-        label="Partitions in all"
-        name="total"
-        type="number"
-        min={partitions.length + 1}
-        max={1_000_000}
-        required
-        hint="Partitions cannot be removed again, and new records of a key may go to another partition than its old ones. In a compacted topic, the old value of such a key stays for ever, even after a tombstone."
-      />
-    </FormAction>
+    <Action label="Add partitions">{(close) => <AddPartitions topic={topic} details={details} close={close} />}</Action>
   );
   return (
     <>

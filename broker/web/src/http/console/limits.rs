@@ -25,3 +25,5 @@ pub(super) const LETTER_READ_TIME: Duration = Duration::from_secs(5);
 pub(super) const RESEND_TIME: Duration = Duration::from_secs(30);
 /// How many clients, topics, partitions and problems the view of recent activity lists.
 pub(super) const TOP_ROWS: usize = 100;
+/// The memory reserved for finding out whether a topic has keys, which reads one batch at a time.
+pub(super) const KEY_SAMPLE_BYTES: usize = 1 << 20;

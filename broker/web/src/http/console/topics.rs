@@ -3,8 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use axum::extract::State;
 use futures_util::future::join_all;
-use highwater_client::admin::{Admin, ChangeMode, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
+use highwater_client::admin::{
+    Admin, ChangeMode, ConfigChange, ConfigResource, NewTopic, Operation, PartitionTotal, ResourceType,
+};
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::OffsetText;
 use highwater_common::json::console::{self, TopicDetails, TopicList};
@@ -17,8 +20,10 @@ use highwater_protocol::records::memory;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
 
-use super::limits::{LISTED_PARTITION_BYTES, LISTED_TOPIC_BYTES, PART_WAIT};
+use super::limits::{KEY_SAMPLE_BYTES, LISTED_PARTITION_BYTES, LISTED_TOPIC_BYTES, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, note_missing, part, required};
+use crate::http::Port;
+use crate::http::records::search_thread::{self, SearchCores};
 
 /// In DeleteRecords, this offset stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
@@ -243,6 +248,20 @@ pub(super) struct Growth {
 pub(super) async fn add_partitions(caller: Caller, Json(Growth { topic, total }): Json<Growth>) -> Changed {
     caller.client().await?.admin().create_partitions(&topic, total, ChangeMode::Apply).await?;
     DONE
+}
+
+/// Returns the warnings that the console shows before it adds partitions.
+pub(super) async fn partition_warnings(State(port): State<Port>, caller: Caller, query: Query) -> Answer<Vec<String>> {
+    let topic = required(&query, "topic")?.to_owned();
+    let total: i32 = query.number("total")?.ok_or_else(|| HttpError::invalid("the query has no total"))?;
+
+    let work = move |caller: Caller, cores: SearchCores| async move {
+        let client = caller.client().await?;
+        let totals = [PartitionTotal { topic: &topic, total }];
+        let warnings = cleanup::added_partitions_warnings(&client, &totals, &cores).await;
+        Ok::<_, HttpError>(warnings.texts)
+    };
+    answer(search_thread::run(&port, caller, KEY_SAMPLE_BYTES, work).await?)
 }
 
 pub(super) async fn settings(caller: Caller, query: Query) -> Answer<Vec<console::Setting>> {
