@@ -55,13 +55,13 @@ const SHOP_DIFFERENCE: &str = r#"+ user Ann "A" Müller
     consume: 10485760
     requests: 12.5
 ~ settings of all brokers
-    log.retention.ms: (not set) -> 259200000
+    log.retention.ms: (not set) -> 3d
 ~ broker 1
-    message.max.bytes: (not set) -> 2097152
+    message.max.bytes: (not set) -> 2MiB
 + topic orders
     partitions: 3
     replicas: 1
-    retention.ms: 604800000
+    retention.ms: 7d
 + topic shop.prices
     cleanup.policy: compact,delete
     min.cleanable.dirty.ratio: 0.25
@@ -107,7 +107,9 @@ fn a_dash_is_standard_input() {
     let broker = TestNode::start(&[]);
     assert_eq!(broker.ok(&["apply", "-", "--yes"], "\u{feff}[topics.orders]\r\n").text(), "+ topic orders\n");
     assert!(broker.run(&["apply", "-"], "\n[topcs.a]").stderr.contains("stdin, line 2: unknown key topcs"));
-    assert!(broker.fails(USAGE, &["apply", "-", "--prune", "topics", "--yes"]).contains("stdin: the file is empty"));
+    assert!(
+        broker.fails(USAGE, &["apply", "-", "--prune", "topics", "--yes"]).contains("stdin, line 1: the file is empty")
+    );
 }
 
 /// The broker lists each value in one spelling, which must not make a file differ from it for ever.
@@ -164,7 +166,7 @@ fn only_prune_deletes() {
     protect(false);
     assert_eq!(shop.apply(less, &["--prune", "topics", "--yes"], OK).text(), "- topic shop.prices\n");
     shop.apply(less, &["--prune", "settings,users,acls,quotas", "--yes"], OK);
-    let left = "[settings]\n\n[brokers.1.settings]\n\"message.max.bytes\" = \"2097152\"\n\n\
+    let left = "[settings]\n\n[brokers.1.settings]\n\"message.max.bytes\" = \"2MiB\"\n\n\
                 [topics.orders]\npartitions = 3\nreplicas = 1\n\n\
                 [users.billing]\n# To create this user, add password_env or password_file.\n\n\
                 [quotas.\"user:billing\"]\nrequests = 12.5\n";

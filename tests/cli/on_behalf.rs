@@ -1,17 +1,17 @@
 //! What a node does for a user has that user's rights, and is in the audit log.
 
 use highwater_client::{Client, Record};
-use highwater_tests::command::{CommandOutput, DEADLINE, ERROR, OK, finish, spawn_with};
+use highwater_tests::command::{CommandOutput, DEADLINE, DRIFT, ERROR, OK, USAGE, finish, spawn_with};
 use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::node::TestNode;
-use highwater_tests::wait;
+use highwater_tests::{http, wait};
 
 use crate::queues::reject;
 use crate::restore::{Bucket, fails, id_of, object, run};
 use crate::security::WITH_ACLS;
 
 /// Its first listener is for administrators, and the user `ann` logs in at the second.
-fn shared_broker() -> TestNode {
+pub(crate) fn shared_broker() -> TestNode {
     let own = [
         ("listeners", "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0"),
         ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
@@ -27,10 +27,15 @@ fn shared_broker() -> TestNode {
 
 #[track_caller]
 fn as_ann(broker: &TestNode, code: i32, command: &str) -> CommandOutput {
+    as_ann_with_input(broker, code, command, "")
+}
+
+#[track_caller]
+pub(crate) fn as_ann_with_input(broker: &TestNode, code: i32, command: &str, input: &str) -> CommandOutput {
     let address = broker.process.listener("SASL_PLAINTEXT").to_string();
     let variables =
         [("HIGHWATER_BOOTSTRAP", address.as_str()), ("HIGHWATER_USER", "ann"), ("HIGHWATER_PASSWORD", "s3cret")];
-    let done = finish(spawn_with(&Vec::from_iter(command.split(' ')), &variables), b"");
+    let done = finish(spawn_with(&Vec::from_iter(command.split(' ')), &variables), input.as_bytes());
     assert_eq!(done.code, code, "{command}: {}", done.stderr);
     done
 }
@@ -48,6 +53,13 @@ fn write_in_a_transaction(broker: &TestNode, topic: &str, id: &str) {
 
 fn warns(broker: &TestNode, text: &str) -> bool {
     broker.run(&["cluster", "health", "--json"], "").objects()[0]["warnings"].to_string().contains(text)
+}
+
+/// Returns the sum of the metric `highwater_subscription_stopped`.
+fn stopped_partitions(broker: &TestNode) -> u32 {
+    let (_, page) = http::get(broker.process.http(), "/metrics").expect("answers");
+    let samples = page.lines().filter(|line| line.starts_with("highwater_subscription_stopped"));
+    samples.filter_map(|line| line.rsplit_once(' ')?.1.parse::<u32>().ok()).sum()
 }
 
 /// Waits for a line with all parts of each change, among those since the last call.
@@ -72,7 +84,8 @@ fn the_subscription_of_a_deleted_user_waits_for_a_new_owner() {
     run(&broker, "produce orders", "before\n");
     endpoint.wait_for_accepted(1);
 
-    assert!(run(&broker, "user delete ann --yes", "").stderr.contains("subscription feed is paused"));
+    fails(&broker, USAGE, "user delete ann", "deleting ann pauses subscription feed");
+    run(&broker, "user delete ann --yes", "");
     run(&broker, "produce orders", "after\n");
     assert!(warns(&broker, "its owner User:ann was deleted"));
     fails(&broker, ERROR, "subscription resume feed", "its owner User:ann was deleted");
@@ -83,6 +96,38 @@ fn the_subscription_of_a_deleted_user_waits_for_a_new_owner() {
     run(&broker, "subscription resume feed", "");
     wait::until("it goes on", DEADLINE, || endpoint.accepted().contains(&"after".to_owned()));
     assert!(!warns(&broker, "feed"));
+}
+
+/// `apply --prune users` paused a subscription without a word. Its metric stayed 0, and the next `apply` saw no difference.
+#[test]
+fn apply_takes_over_from_a_deleted_user_and_keeps_a_pause_on_purpose() {
+    let broker = shared_broker();
+    let endpoint = Endpoint::start(|_| Reply::Status(200));
+    let table = |name: &str| format!("[subscriptions.{name}]\ntopics = 'orders'\nurl = '{}'\n", endpoint.url());
+    let all = ["feed", "held", "unlisted"].map(table).concat();
+    run(&broker, "topic create orders -p 1", "");
+    run(&broker, "acl allow ann all topic:* group:*", "");
+    as_ann_with_input(&broker, OK, "apply - --yes", &all);
+    as_ann(&broker, OK, "group alter workers --dead-letter dlq.jobs");
+    run(&broker, "subscription pause held", "");
+
+    let workers = "[groups.workers.settings]\nerrors.deadletterqueue.topic.name = 'dlq.jobs'\n";
+    let pruned = run(&broker, "apply - --yes --prune users", &format!("[users]\n{workers}{}", table("feed")));
+    let takeover = "    owner: User:ann -> User:ANONYMOUS\n";
+    assert_eq!(pruned.text(), format!("~ group workers\n{takeover}~ subscription feed\n{takeover}- user ann\n"));
+    assert_eq!(pruned.stderr.matches("warning").count(), 2, "{}", pruned.stderr);
+    assert!(pruned.stderr.contains("deleting ann pauses subscription unlisted"), "{}", pruned.stderr);
+    wait::until("the metric counts both pauses", DEADLINE, || stopped_partitions(&broker) == 2);
+
+    let resumed = run(&broker, "apply - --yes", &all);
+    assert_eq!(resumed.text(), format!("~ subscription unlisted\n{takeover}    state: paused -> delivering\n"));
+    run(&broker, "produce orders", "a\n");
+    endpoint.wait_for_accepted(2);
+    wait::until("one pause is left", DEADLINE, || stopped_partitions(&broker) == 1);
+
+    let checked = broker.run(&["apply", "-", "--check"], &all);
+    assert!(checked.code == DRIFT && checked.stderr.contains("subscription held is paused"), "{}", checked.stderr);
+    assert_eq!(checked.text(), "");
 }
 
 #[test]
@@ -104,7 +149,7 @@ fn dead_letters_have_the_rights_of_who_set_them_up() {
     assert_eq!(broker.consumed(&["dlq.jobs"]), "");
     run(&broker, "acl allow ann read topic:jobs", "");
     wait::until("it is written", DEADLINE, || broker.consumed(&["dlq.jobs", "-f", "%v"]) == "secret");
-    assert!(run(&broker, "user delete ann --yes", "").stderr.contains("dead letters that ann has set up"));
+    assert!(run(&broker, "user delete ann --yes", "").stderr.contains("dead-letter queue of group workers"));
 }
 
 #[test]

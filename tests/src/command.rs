@@ -20,6 +20,7 @@ pub const ERROR: i32 = 1;
 pub const USAGE: i32 = 2;
 pub const UNHEALTHY: i32 = 4;
 pub const NOT_FOUND: i32 = 3;
+pub const DRIFT: i32 = 5;
 pub const TIMED_OUT: i32 = 124;
 
 /// The result of a command.

@@ -29,6 +29,12 @@ pub(crate) struct Detail {
     pub(crate) key: String,
     pub(crate) from: Option<String>,
     pub(crate) to: Option<String>,
+    /// The old value for people, such as `3d` for a number of milliseconds. JSON has only the plain values.
+    #[serde(skip)]
+    pub(crate) shown_from: Option<String>,
+    /// The new value for people.
+    #[serde(skip)]
+    pub(crate) shown_to: Option<String>,
 }
 
 /// Prints the planned changes. Except in a dry run, a closed standard output is an error, so that the aborted command
@@ -46,7 +52,9 @@ pub(crate) fn show<Step>(changes: &[Change<Step>], is_json: bool, is_dry_run: bo
 
 impl Detail {
     pub(crate) fn new<T: ToString>(key: &str, from: Option<T>, to: Option<T>) -> Self {
-        Self { key: key.to_owned(), from: from.as_ref().map(T::to_string), to: to.as_ref().map(T::to_string) }
+        let from = from.as_ref().map(T::to_string);
+        let to = to.as_ref().map(T::to_string);
+        Self { key: key.to_owned(), shown_from: from.clone(), shown_to: to.clone(), from, to }
     }
 }
 
@@ -66,8 +74,8 @@ impl<Step> std::fmt::Display for Change<Step> {
             Action::Delete => '-',
         };
         write!(out, "{sign} {} {}", self.kind, output::escaped(&self.name))?;
-        self.details.iter().try_for_each(|Detail { key, from, to }| {
-            let [from, to] = [from, to].map(|value| value.as_deref().unwrap_or("(not set)"));
+        self.details.iter().try_for_each(|Detail { key, shown_from, shown_to, .. }| {
+            let [from, to] = [shown_from, shown_to].map(|value| value.as_deref().unwrap_or("(not set)"));
             let values = if self.action == Action::Create { to.to_owned() } else { format!("{from} -> {to}") };
             write!(out, "\n    {}", output::escaped(&format!("{key}: {values}")))
         })

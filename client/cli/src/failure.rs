@@ -17,6 +17,9 @@ pub(crate) enum Failure {
     /// The cluster is not healthy, or a check has found a problem.
     #[error("{0}")]
     Unhealthy(String),
+    /// `apply --check` has found a difference between the cluster and its files.
+    #[error("the cluster differs from what is declared")]
+    Drift,
     /// A topic, group, broker or file does not exist.
     #[error("{0}")]
     NotFound(String),
@@ -57,6 +60,7 @@ impl Failure {
             Self::Error(_) => ExitCode::from(1),
             Self::Usage(_) => ExitCode::from(2),
             Self::Unhealthy(_) => ExitCode::from(4),
+            Self::Drift => ExitCode::from(5),
             Self::NotFound(_) => ExitCode::from(3),
             Self::TimedOut(_) => ExitCode::from(124),
             Self::Interrupted(signal) => ExitCode::from(128 + signal),

@@ -4,8 +4,6 @@ use highwater_client::Kind;
 use highwater_client::admin::{Acl, Admin, EVERYONE, Permission, UserGroups};
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups};
 
-use crate::failure::Failure;
-
 /// The link between a user and the principal of an ACL. The most direct one sorts first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Membership {
@@ -53,9 +51,9 @@ impl Membership {
 
 /// Returns all user groups of the cluster. The result is empty for Apache Kafka and older releases, which have no user
 /// groups.
-pub(crate) async fn user_groups(admin: &Admin) -> Result<UserGroups, Failure> {
+pub(crate) async fn user_groups(admin: &Admin) -> highwater_client::Result<UserGroups> {
     match admin.list_user_groups(None).await {
         Err(error) if error.kind() == Kind::Protocol => Ok(UserGroups::new()),
-        groups => Ok(groups?),
+        groups => groups,
     }
 }

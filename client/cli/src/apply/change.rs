@@ -25,6 +25,14 @@ pub(super) enum Step {
     AlterQuota(QuotaEntity, BTreeMap<String, Option<f64>>),
     AlterLimits { prefix: String, limits: BTreeMap<String, Option<String>> },
     AlterGroup(String, Vec<ConfigChange>),
-    SetSubscription { name: String, is_new: bool, settings: Vec<(String, Option<String>)> },
+    SetSubscription { name: String, action: SubscriptionAction, settings: Vec<(String, Option<String>)> },
     DeleteSubscription(String),
+}
+
+/// What a step does with a subscription. Each action makes the caller its owner.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SubscriptionAction {
+    Create,
+    Alter,
+    AlterAndResume,
 }

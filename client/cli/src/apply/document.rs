@@ -2,13 +2,12 @@
 //! hold a password by mistake.
 
 use highwater_client::internal::suggestion;
-use std::path::Path;
-
 use toml::de::{DeTable, DeValue};
 
 use crate::output;
 
-/// An error in an `apply` file: its message, and its byte offset in the file if that is known.
+/// An error in an `apply` file: its message, and its place if that is known. A place is the number of a byte among all
+/// files of the run.
 #[derive(Clone, Debug)]
 pub(super) struct Mistake {
     pub(super) at: Option<usize>,
@@ -19,16 +18,6 @@ impl Mistake {
     pub(super) fn new(at: usize, text: impl Into<String>) -> Self {
         Self { at: Some(at), text: text.into() }
     }
-
-    /// Returns the message, with the file's name and the line.
-    pub(super) fn describe(&self, file: &Path, text: &str) -> String {
-        let mut place = file.display().to_string();
-        if let Some(at) = self.at {
-            let line = text.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1;
-            place += &format!(", line {line}");
-        }
-        format!("{place}: {}", output::escaped(&self.text))
-    }
 }
 
 /// A key with its value.
@@ -37,34 +26,33 @@ pub(super) struct Entry<'a> {
     pub(super) key: String,
     /// The byte at which the key begins.
     pub(super) at: usize,
+    /// The byte at which its file begins.
+    start: usize,
     value: &'a DeValue<'a>,
 }
 
-/// Parses a file, and returns its outermost table.
-pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
-    let table = DeTable::parse(text).map_err(|error| syntax_mistake(text, &error))?.into_inner();
+/// Parses a file that begins at the byte `start`, and returns its outermost table.
+pub(super) fn parse(text: &str, start: usize) -> Result<DeValue<'_>, Mistake> {
+    let table = DeTable::parse(text).map_err(|error| syntax_mistake(text, start, &error))?.into_inner();
     if table.is_empty() {
-        return Err(Mistake {
-            at: None,
-            text: "the file is empty: `highwater export` prints one to start from".to_owned(),
-        });
+        return Err(Mistake::new(start, "the file is empty: `highwater export` prints one to start from"));
     }
     Ok(DeValue::Table(table))
 }
 
-fn syntax_mistake(text: &str, error: &toml::de::Error) -> Mistake {
-    let at = error.span().map(|span| span.start);
-    let rest = text.get(at.unwrap_or(0)..).unwrap_or_default();
+fn syntax_mistake(text: &str, start: usize, error: &toml::de::Error) -> Mistake {
+    let offset = error.span().map_or(0, |span| span.start);
+    let rest = text.get(offset..).unwrap_or_default();
     let mut line = rest.chars().take_while(|character| *character != '\n');
     let is_pasted = line.any(|character| matches!(character, '\u{a0}' | '\u{2018}'..='\u{201e}'));
 
     let hint = if is_pasted { "; the line has a non-breaking space or a curly quote" } else { "" };
-    Mistake { at, text: format!("this is not TOML: {}{hint}", error.message()) }
+    Mistake::new(start + offset, format!("this is not TOML: {}{hint}", error.message()))
 }
 
 impl<'a> Entry<'a> {
-    pub(super) fn root(value: &'a DeValue<'a>) -> Self {
-        Self { key: "the file".to_owned(), at: 0, value }
+    pub(super) fn root(value: &'a DeValue<'a>, start: usize) -> Self {
+        Self { key: "the file".to_owned(), at: start, start, value }
     }
 
     pub(super) fn mistake(&self, text: impl std::fmt::Display) -> Mistake {
@@ -76,7 +64,7 @@ impl<'a> Entry<'a> {
         let table = self.value.as_table().ok_or_else(|| self.mistake(format!("write a table, not {}", self.sort())))?;
         let mut entries = Vec::new();
         for (key, value) in table.iter() {
-            entries.push(Self { key: key.get_ref().to_string(), at: key.span().start, value: value.get_ref() });
+            entries.push(self.child(key.get_ref().to_string(), key.span().start, value.get_ref()));
         }
         entries.sort_by_key(|entry| entry.at);
         Ok(entries)
@@ -124,10 +112,7 @@ impl<'a> Entry<'a> {
     /// Returns the elements of an array. A single value is a list of one.
     pub(super) fn elements(&self) -> Vec<Self> {
         let Some(array) = self.value.as_array() else { return vec![self.clone()] };
-        array
-            .iter()
-            .map(|element| Self { key: self.key.clone(), at: element.span().start, value: element.get_ref() })
-            .collect()
+        array.iter().map(|element| self.child(self.key.clone(), element.span().start, element.get_ref())).collect()
     }
 
     /// Returns the elements of an array, which must have some. A single value is a list of one.
@@ -178,6 +163,11 @@ impl<'a> Entry<'a> {
     /// Parses a single value with a parser of the command line.
     pub(super) fn parsed<T>(&self, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Mistake> {
         parse(&self.text()?).map_err(|why| self.mistake(why))
+    }
+
+    /// Returns an entry that begins at `offset` in the same file.
+    fn child(&self, key: String, offset: usize, value: &'a DeValue<'a>) -> Self {
+        Self { key, at: self.start + offset, start: self.start, value }
     }
 
     fn sort(&self) -> String {

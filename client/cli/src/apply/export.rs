@@ -8,7 +8,9 @@ use highwater_common::{quota_limits, silence};
 
 use super::document::quoted;
 use super::file::{WantedCluster, as_in_a_file};
-use super::{limits, plan, replicas, requests, schemas, subscriptions, user_groups};
+use super::settings::{self, with_units};
+use super::sources::Sources;
+use super::{limits, replicas, requests, schemas, subscriptions, user_groups};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
@@ -27,14 +29,14 @@ pub struct ExportArguments {
 pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
-    let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster).await?)];
+    let mut tables = vec![format!("[settings]\n{}", describe_settings(&admin, ConfigResource::Cluster).await?)];
     let cluster = admin.describe_cluster().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
     for id in silent.keys() {
         eprintln!("node {id} is down: its own settings are left out");
     }
     for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
-        let own = settings(&admin, ConfigResource::Broker(id)).await?;
+        let own = describe_settings(&admin, ConfigResource::Broker(id)).await?;
         if !own.is_empty() {
             tables.push(format!("[brokers.{id}.settings]\n{own}"));
         }
@@ -50,11 +52,11 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
         let name = key(&topic.name);
         let partitions = topic.partitions.len();
         let replicas = replicas::targets(&topic, &moves).iter().map(Vec::len).max().unwrap_or(1);
-        let own = &of_topics[&topic.name];
+        let own = of_topics[&topic.name].clone()?;
         tables.push(format!("[topics.{name}]\npartitions = {partitions}\nreplicas = {replicas}\n{own}"));
     }
     for group in admin.list_configured_groups().await.or_else(without_groups)? {
-        let own = own_lines(&plan::settings_from("group", &admin.describe_group_configs(&group).await?), "");
+        let own = own_lines(&settings::with_source("group", &admin.describe_group_configs(&group).await?), "");
         if !own.is_empty() {
             tables.push(format!("[groups.{}.settings]\n{own}", key(&group)));
         }
@@ -89,16 +91,18 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     output::write(tables.join("\n").as_bytes())
 }
 
-async fn settings(admin: &Admin, resource: ConfigResource) -> Result<String, Failure> {
+async fn describe_settings(admin: &Admin, resource: ConfigResource) -> Result<String, Failure> {
     Ok(lines(&resource, &admin.describe_configs(&resource, None, false).await?, ""))
 }
 
 fn lines(resource: &ConfigResource, entries: &[ConfigEntry], prefix: &str) -> String {
-    own_lines(&plan::own_settings(resource, entries), prefix)
+    own_lines(&settings::own(resource, entries), prefix)
 }
 
 fn own_lines(own: &BTreeMap<String, String>, prefix: &str) -> String {
-    own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect()
+    own.iter()
+        .map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(&with_units(name, value))))
+        .collect()
 }
 
 /// Turns a protocol error from listing the groups that have settings into a warning and an empty list, because older
@@ -136,7 +140,9 @@ fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
 /// Returns the exported TOML `table` if it parses back to the same thing, and otherwise warns and returns `None`.
 /// Kafka's tools can create things that a file cannot express, such as an ACL for a name that ends in a literal `*`.
 fn if_read_back(table: String, is_same: impl Fn(&WantedCluster) -> bool) -> Option<String> {
-    if WantedCluster::parse(&table, &[]).is_ok_and(|read| is_same(&read)) {
+    let mut sources = Sources::default();
+    sources.add("export".into(), table.clone());
+    if WantedCluster::parse(&sources, &[]).is_ok_and(|read| is_same(&read)) {
         return Some(table);
     }
     eprintln!(

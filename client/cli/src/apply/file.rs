@@ -1,23 +1,26 @@
-//! What a file says that a cluster should have. Its words for ACLs, quotas and units are those of the other commands.
+//! What the files say that a cluster should have. Their words for ACLs, quotas and units are those of the other commands.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use clap::ValueEnum;
 use highwater_client::admin::{Acl, AclHost, ConfigResource, Permission, QuotaEntity, UserGroups};
 use highwater_common::{prefix_limits, quota_limits, units, user_name};
 use highwater_protocol::capacity::{MAX_ACLS, check_length};
 
-use super::Prune;
 use super::document::{self, Entry, Mistake};
+use super::ownership::{self, Claim, Ownership};
 use super::schemas::SubjectTable;
+use super::settings::{self, Settings};
+use super::sources::{SourceFile, Sources};
 use super::subscriptions::WantedSubscription;
+use super::{Prune, limits, user_groups};
 use crate::{acl, password, quota};
 
-/// The desired state of a cluster, parsed from an `apply` file. Each `usize` is the byte offset of the item in the
-/// file.
+/// The desired state of a cluster, parsed from the files of `apply`. Each `usize` is the place of the item in
+/// [`Sources`].
 #[derive(Default)]
 pub(super) struct WantedCluster {
+    pub(super) ownership: Ownership,
     /// The settings of all brokers, and of single ones.
     pub(super) brokers: Vec<(ConfigResource, usize, Settings)>,
     pub(super) topics: BTreeMap<String, WantedTopic>,
@@ -25,15 +28,12 @@ pub(super) struct WantedCluster {
     pub(super) user_groups: UserGroups,
     pub(super) acls: BTreeMap<Acl, usize>,
     pub(super) quotas: BTreeMap<QuotaEntity, (usize, BTreeMap<String, f64>)>,
-    /// The limits for each name prefix, with the byte offset of their table in the file.
+    /// The limits for each name prefix, with the place of their table.
     pub(super) limits: BTreeMap<String, (usize, Settings)>,
     pub(super) groups: BTreeMap<String, (usize, Settings)>,
     pub(super) subscriptions: BTreeMap<String, WantedSubscription>,
     pub(super) schemas: Vec<SubjectTable>,
 }
-
-/// Values by name, with their units converted.
-pub(super) type Settings = BTreeMap<String, (usize, String)>;
 
 /// A topic as the `apply` file declares it. A field that is `None` is left unchanged in an existing topic, and gets the
 /// cluster's default in a new one.
@@ -77,12 +77,35 @@ enum SecretSource {
     File(PathBuf),
 }
 
+/// Adds one file after the other to a [`WantedCluster`].
+struct FileParser<'a> {
+    sources: &'a Sources,
+    wanted: WantedCluster,
+    /// The prefixes of the current file. The list is empty if it declares none.
+    prefixes: Vec<String>,
+    /// The place of everything that the files have declared so far, by kind and name.
+    declared: BTreeMap<(&'static str, String), usize>,
+}
+
 impl WantedCluster {
-    /// Parses a file. It must have the table of each kind that is pruned, so that the wrong file does not delete everything.
-    pub(super) fn parse(text: &str, prune: &[Prune]) -> Result<Self, Mistake> {
-        let root = document::parse(text)?;
-        let [topics, all, brokers, users, user_groups, acls, quotas, limits, groups, subscriptions, schemas] =
-            Entry::root(&root).fields([
+    /// Parses all files, and finds out what they let `prune` delete.
+    pub(super) fn parse(sources: &Sources, prune: &[Prune]) -> Result<Self, Mistake> {
+        let mut parser =
+            FileParser { sources, wanted: Self::default(), prefixes: Vec::new(), declared: BTreeMap::new() };
+        let mut claims = Vec::new();
+        for file in sources.files() {
+            claims.push(parser.add_file(file)?);
+        }
+        Ok(Self { ownership: Ownership::new(&claims, prune)?, ..parser.wanted })
+    }
+}
+
+impl FileParser<'_> {
+    fn add_file(&mut self, file: &SourceFile) -> Result<Claim, Mistake> {
+        let root = document::parse(&file.text, file.start)?;
+        let [prefix, topics, all, brokers, users, user_groups, acls, quotas, limits, groups, subscriptions, schemas] =
+            Entry::root(&root, file.start).fields([
+                "prefix",
                 "topics",
                 "settings",
                 "brokers",
@@ -95,58 +118,80 @@ impl WantedCluster {
                 "subscriptions",
                 "schemas",
             ])?;
+        self.prefixes = prefix.as_ref().map(ownership::parse_prefixes).transpose()?.unwrap_or_default();
 
-        for (kind, table, empty) in [
-            (Prune::Topics, &topics, "[topics]"),
-            (Prune::Users, &users, "[users]"),
-            (Prune::UserGroups, &user_groups, "[user_groups]"),
-            (Prune::Acls, &acls, "acls = []"),
-            (Prune::Quotas, &quotas, "[quotas]"),
-            (Prune::Limits, &limits, "[limits]"),
-            (Prune::Subscriptions, &subscriptions, "[subscriptions]"),
+        let mut tables = Vec::new();
+        for (kind, table) in [
+            (Prune::Topics, &topics),
+            (Prune::Users, &users),
+            (Prune::UserGroups, &user_groups),
+            (Prune::Acls, &acls),
+            (Prune::Quotas, &quotas),
+            (Prune::Limits, &limits),
+            (Prune::Subscriptions, &subscriptions),
         ] {
-            if prune.contains(&kind) && table.is_none() {
-                let kind = kind.to_possible_value().expect("none is skipped").get_name().to_owned();
-                let text = format!(
-                    "--prune {kind} would delete all, because the file names none: write {empty} if you mean that"
-                );
-                return Err(Mistake { at: None, text });
+            if table.is_some() {
+                tables.push(kind);
             }
         }
 
-        let mut wanted = Self::default();
         if let Some(all) = all {
-            wanted.brokers.push((ConfigResource::Cluster, all.at, settings(&all)?));
+            self.declare(&all, "table", "settings", "")?;
+            self.wanted.brokers.push((ConfigResource::Cluster, all.at, settings::parse(Some(&all))?));
         }
-        for_each_entry(brokers, |broker| wanted.add_broker(broker))?;
-        for_each_entry(topics, |topic| wanted.add_topic(topic))?;
-        for_each_entry(users, |user| wanted.add_user(user))?;
-        for_each_entry(user_groups, |group| super::user_groups::parse(group, &mut wanted.user_groups))?;
-        for_each_entry(quotas, |quota| wanted.add_quota(quota))?;
-        for_each_entry(limits, |prefix| wanted.add_limits(prefix))?;
-        for_each_entry(groups, |group| wanted.add_group(group))?;
-        for_each_entry(subscriptions, |subscription| wanted.add_subscription(subscription))?;
-        for_each_entry(schemas, |subject| SubjectTable::parse(subject).map(|table| wanted.schemas.push(table)))?;
+        for_each_entry(brokers, |broker| self.add_broker(broker))?;
+        for_each_entry(topics, |topic| self.add_topic(topic))?;
+        for_each_entry(users, |user| self.add_user(user))?;
+        for_each_entry(user_groups, |group| self.add_user_group(group))?;
+        for_each_entry(quotas, |quota| self.add_quota(quota))?;
+        for_each_entry(limits, |limits| self.add_limits(limits))?;
+        for_each_entry(groups, |group| self.add_group(group))?;
+        for_each_entry(subscriptions, |subscription| self.add_subscription(subscription))?;
+        for_each_entry(schemas, |subject| self.add_subject(subject))?;
         for rule in acls.iter().flat_map(Entry::elements) {
-            wanted.add_acls(&rule)?;
+            self.add_acls(&rule)?;
         }
-        Ok(wanted)
+
+        let at = prefix.map_or(file.start, |prefix| prefix.at);
+        Ok(Claim { at, prefixes: std::mem::take(&mut self.prefixes), tables })
+    }
+
+    /// Checks that nothing else has this kind and name, and that the file may declare what `owned_name` owns.
+    fn declare(&mut self, entry: &Entry<'_>, kind: &'static str, name: &str, owned_name: &str) -> Result<(), Mistake> {
+        if !self.is_inside(owned_name) {
+            return Err(entry.mistake(self.outside(&format!("this {kind}"))));
+        }
+        match self.declared.insert((kind, name.to_owned()), entry.at) {
+            Some(first) => Err(entry.mistake(format!("this {kind} is there twice: see {}", self.sources.place(first)))),
+            None => Ok(()),
+        }
+    }
+
+    fn is_inside(&self, name: &str) -> bool {
+        self.prefixes.is_empty() || self.prefixes.iter().any(|prefix| name.starts_with(prefix.as_str()))
+    }
+
+    /// Returns the message for something that another file owns, and could prune.
+    fn outside(&self, what: &str) -> String {
+        let prefixes = self.prefixes.join("\" and \"");
+        format!(
+            "{what} is outside the file's prefix \"{prefixes}\": move it to its owner's file, or to one without a prefix"
+        )
     }
 
     fn add_broker(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let id = units::number::<i32>(0)(&entry.key)
             .map_err(|_| entry.mistake("write the id of a node, as in [brokers.2.settings]"))?;
+        self.declare(entry, "node", &id.to_string(), "")?;
         let [own] = entry.fields(["settings"])?;
-        let own = optional_settings(own)?;
-        if self.brokers.iter().any(|(other, _, _)| *other == ConfigResource::Broker(id)) {
-            return Err(entry.mistake("this node is there twice"));
-        }
-        self.brokers.push((ConfigResource::Broker(id), entry.at, own));
+        self.wanted.brokers.push((ConfigResource::Broker(id), entry.at, settings::parse(own.as_ref())?));
         Ok(())
     }
 
     fn add_topic(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        // This comes first, because it explains a name with a dot and without quotes.
         let [partitions, replicas, own] = entry.fields(["partitions", "replicas", "settings"])?;
+        self.declare(entry, "topic", &entry.key, &entry.key)?;
         let topic = WantedTopic {
             at: entry.at,
             partitions: match partitions {
@@ -157,20 +202,37 @@ impl WantedCluster {
                 Some(field) => Some((field.at, field.parsed(units::number(1))?)),
                 None => None,
             },
-            settings: optional_settings(own)?,
+            settings: settings::parse(own.as_ref())?,
         };
-        self.topics.insert(entry.key.clone(), topic);
+        self.wanted.topics.insert(entry.key.clone(), topic);
         Ok(())
     }
 
     fn add_group(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let [own] = entry.fields(["settings"])?;
-        self.groups.insert(entry.key.clone(), (entry.at, optional_settings(own)?));
+        self.declare(entry, "group", &entry.key, &entry.key)?;
+        self.wanted.groups.insert(entry.key.clone(), (entry.at, settings::parse(own.as_ref())?));
         Ok(())
     }
 
     fn add_subscription(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
-        self.subscriptions.insert(entry.key.clone(), WantedSubscription::parse(entry)?);
+        let subscription = WantedSubscription::parse(entry)?;
+        self.declare(entry, "subscription", &entry.key, &entry.key)?;
+        self.wanted.subscriptions.insert(entry.key.clone(), subscription);
+        Ok(())
+    }
+
+    fn add_subject(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let table = SubjectTable::parse(entry)?;
+        self.declare(entry, "subject", &entry.key, ownership::name_of_subject(&entry.key))?;
+        self.wanted.schemas.push(table);
+        Ok(())
+    }
+
+    fn add_user_group(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let (name, members) = user_groups::parse(entry)?;
+        self.declare(entry, "user group", &name, &name)?;
+        self.wanted.user_groups.insert(name, members);
         Ok(())
     }
 
@@ -183,7 +245,8 @@ impl WantedCluster {
             );
         }
         let password = Password::parse(entry, SecretKind::Password, entry.fields(["password_env", "password_file"])?)?;
-        self.users.insert(name, (entry.at, password));
+        self.declare(entry, "user", &name, &name)?;
+        self.wanted.users.insert(name, (entry.at, password));
         Ok(())
     }
 
@@ -198,17 +261,16 @@ impl WantedCluster {
             limits.insert(name, value);
         }
 
-        if self.quotas.insert(entity, (entry.at, limits)).is_some() {
-            return Err(entry.mistake("this quota is there twice"));
-        }
+        self.declare(entry, "quota", &quota::entity_text(&entity), ownership::name_of_quota(&entity))?;
+        self.wanted.quotas.insert(entity, (entry.at, limits));
         Ok(())
     }
 
     fn add_limits(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let prefix = prefix_limits::prefix(&entry.key).map_err(|why| entry.mistake(why))?;
-        if self.limits.insert(prefix, (entry.at, super::limits::parse(entry)?)).is_some() {
-            return Err(entry.mistake("this prefix is there twice"));
-        }
+        let values = limits::parse(entry)?;
+        self.declare(entry, "prefix", &prefix, &prefix)?;
+        self.wanted.limits.insert(prefix, (entry.at, values));
         Ok(())
     }
 
@@ -245,9 +307,13 @@ impl WantedCluster {
             for &host in &hosts {
                 let acls =
                     acl::rules(permission, user, &words, &resources, host).map_err(|why| operations.mistake(why))?;
-                self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
-                if self.acls.len() > MAX_ACLS {
-                    return Err(entry.mistake(format!("the file makes more than {MAX_ACLS} ACLs, which is the limit")));
+                if let Some(other) = acls.iter().find(|acl| !self.is_inside(ownership::name_of_acl(acl))) {
+                    return Err(entry.mistake(self.outside(&acl::Resource::from(other).to_string())));
+                }
+
+                self.wanted.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
+                if self.wanted.acls.len() > MAX_ACLS {
+                    return Err(entry.mistake(format!("the files make more than {MAX_ACLS} ACLs, which is the limit")));
                 }
             }
         }
@@ -262,25 +328,6 @@ fn for_each_entry(
 ) -> Result<(), Mistake> {
     let Some(table) = table else { return Ok(()) };
     table.entries()?.iter().try_for_each(visit)
-}
-
-fn optional_settings(table: Option<Entry<'_>>) -> Result<Settings, Mistake> {
-    match table {
-        Some(table) => settings(&table),
-        None => Ok(Settings::new()),
-    }
-}
-
-fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
-    let mut settings = Settings::new();
-    for leaf in table.leaves()? {
-        let name = leaf.key.trim().to_lowercase();
-        let value = units::setting(&name, &leaf.joined()?).map_err(|why| Mistake::new(leaf.at, why))?;
-        if settings.insert(name, (leaf.at, value)).is_some() {
-            return Err(leaf.mistake("this setting is there twice"));
-        }
-    }
-    Ok(settings)
 }
 
 /// Returns a copy of an ACL with its host in canonical (shortest) form, as it would be when parsed from an `apply`

@@ -9,7 +9,7 @@ use highwater_protocol::limit::{Amount, REPLICAS};
 
 use super::change::{Action, ClusterChange, Detail, Step};
 use super::document::{Entry, Mistake, quoted};
-use super::file::Settings;
+use super::settings::{Setting, Settings};
 use crate::failure::Failure;
 
 /// The values of the limits of one prefix, by name.
@@ -39,8 +39,9 @@ pub(super) fn parse(table: &Entry<'_>) -> Result<Settings, Mistake> {
     let mut limits = Settings::new();
     for entry in entries {
         let name = entry.key.trim().to_lowercase();
-        let value = prefix_limits::value(&name, &entry.joined()?).map_err(|why| entry.mistake(why))?;
-        if limits.insert(name, (entry.at, value)).is_some() {
+        let written = entry.joined()?;
+        let value = prefix_limits::value(&name, &written).map_err(|why| entry.mistake(why))?;
+        if limits.insert(name, Setting { at: entry.at, value, written }).is_some() {
             return Err(entry.mistake("this limit is there twice"));
         }
     }
@@ -53,10 +54,12 @@ pub(super) fn compare(prefix: &str, now: &LimitValues, wanted: &Settings, prunes
     let mut limits = BTreeMap::new();
     for name in wanted.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
         let from = now.get(name);
-        let to = wanted.get(name).map(|(_, value)| value);
+        let setting = wanted.get(name);
+        let to = setting.map(|setting| &setting.value);
         if from != to && (to.is_some() || prunes) {
             let shown = |value: &String| with_units(name, value);
-            details.push(Detail::new(name, from.map(shown), to.map(shown)));
+            let shown_to = setting.map(|setting| setting.written.clone());
+            details.push(Detail { shown_to, ..Detail::new(name, from.map(shown), to.map(shown)) });
             limits.insert(name.clone(), to.cloned());
         }
     }

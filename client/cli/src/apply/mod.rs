@@ -1,34 +1,43 @@
-//! `highwater apply` and `highwater export`: topics, settings, users, ACLs, quotas, limits, subscriptions and schemas as one TOML file.
+//! `highwater apply` and `highwater export`: topics, settings, users, ACLs, quotas, limits, subscriptions and schemas as TOML files.
 //!
-//! `apply` reads the file (`file`), compares it with the cluster (`plan`), lets the cluster check each change, shows them, and only
-//! then makes them (`requests`). A second run finds nothing to do, and after a failure it does what is left.
+//! `apply` reads the files (`sources`, `file`), compares them with the cluster (`plan`), lets the cluster check each change, shows
+//! them, and only then makes them (`requests`). A second run finds nothing to do, and after a failure it does what is left. It prunes
+//! only what the files own (`ownership`), and takes no access from its own user unasked (`caller`).
 
+mod caller;
 mod change;
 mod document;
 mod export;
 mod file;
 mod limits;
+mod ownership;
 mod plan;
 mod replicas;
 mod requests;
 mod schemas;
+mod settings;
+mod sources;
 mod subscriptions;
 mod together;
 mod user_groups;
 
 use std::path::PathBuf;
 
-use highwater_client::admin::Admin;
+use highwater_client::Client;
+use highwater_client::admin::{Admin, PartitionTotal};
+use highwater_common::keys::BlockingThreads;
 use highwater_common::token_denials;
 use highwater_common::{cleanup, wording};
 
 use self::change::{Action, ClusterChange, Step};
 pub(crate) use self::export::{ExportArguments, run as export};
 use self::file::WantedCluster;
+use self::plan::Plan;
+use self::sources::Sources;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
-use crate::{confirm, input, now_ms};
+use crate::{confirm, now_ms};
 
 /// Arguments of `apply`.
 #[derive(clap::Args, Clone, Debug)]
@@ -37,11 +46,11 @@ pub struct ApplyArguments {
     connect: Connect,
     #[command(flatten)]
     registry: RegistryFlags,
-    /// TOML file with the tables topics, settings, brokers, groups, users, user_groups, acls, quotas, limits, subscriptions and schemas, as `highwater export` prints it.
-    /// `-` is standard input.
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
-    /// Delete what the file does not name, of these kinds, separated by commas. By default, delete nothing.
+    /// TOML files with the tables topics, settings, brokers, groups, users, user_groups, acls, quotas, limits, subscriptions and schemas, as `highwater export` prints them.
+    /// A folder stands for the .toml files in it and below it, and `-` for standard input.
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Delete what no file names, of these kinds, separated by commas. If files declare a prefix, delete only within it. By default, delete nothing.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', ignore_case = true)]
     prune: Vec<Prune>,
     /// Set passwords, secrets and headers that exist, too. By default, only new ones get the value that the file names.
@@ -50,6 +59,15 @@ pub struct ApplyArguments {
     /// Show and check the changes without making them.
     #[arg(long)]
     dry_run: bool,
+    /// Show the differences without changing anything; the exit status is 5 if there are any.
+    #[arg(long, conflicts_with = "reset_passwords")]
+    check: bool,
+    /// Leave out what you lack the permission to see or change, and apply the rest.
+    #[arg(long)]
+    skip_denied: bool,
+    /// Confirm changes that delete your own user or end your own permissions. --yes does not confirm them.
+    #[arg(long)]
+    remove_own_access: bool,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
@@ -73,37 +91,41 @@ enum Prune {
 }
 
 /// Runs `apply`.
-pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
-    let text = if arguments.file.as_os_str() == "-" {
-        // Messages use this name, and the paths in the text begin at the working directory.
-        arguments.file = PathBuf::from("stdin");
-        input::read_standard_input()?
-    } else {
-        input::read_file(&arguments.file)?
-    };
-    let wanted = WantedCluster::parse(&text, &arguments.prune)
-        .map_err(|mistake| Failure::Usage(mistake.describe(&arguments.file, &text)))?;
+pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
+    let sources = Sources::read(&arguments.files)?;
+    let wanted = WantedCluster::parse(&sources, &arguments.prune)
+        .map_err(|mistake| Failure::Usage(sources.describe(&mistake)))?;
 
-    let admin = arguments.connect.client().await?.admin();
-    let plan::Plan { changes, mistakes } = plan::compare(&admin, &wanted, &arguments).await?;
-    let schemas = schemas::compare(&wanted.schemas, &arguments, &text).await?;
+    let client = arguments.connect.client().await?;
+    let admin = client.admin();
+    let plan = plan::compare(&client, &wanted, &sources, &arguments).await?;
+    let schemas = schemas::compare(&wanted.schemas, &sources, &arguments).await?;
 
-    let mut mistakes: Vec<String> = mistakes.iter().map(|mistake| mistake.describe(&arguments.file, &text)).collect();
-    mistakes.extend(schemas.iter().flat_map(|(_, plan)| plan.mistakes.clone()));
-    if !mistakes.is_empty() {
-        return Err(Failure::error(format!("nothing was changed:\n{}", mistakes.join("\n"))));
+    let mut errors = plan.errors(&sources, &arguments);
+    errors.extend(schemas.iter().flat_map(|(_, plan)| plan.mistakes.clone()));
+    if !errors.is_empty() {
+        return Err(Failure::error(format!("nothing was changed:\n{}", errors.join("\n"))));
     }
 
     let of_schemas = schemas.as_ref().map_or(&[][..], |(_, plan)| &plan.changes);
-    crate::change::show(of_schemas, arguments.json, arguments.dry_run)?;
-    crate::change::show(&changes, arguments.json, arguments.dry_run)?;
-    warn_of_side_effects(&admin, &changes).await;
-    let total = of_schemas.len() + changes.len();
-    let count = wording::count(total, "change");
+    let is_dry_run = arguments.dry_run || arguments.check;
+    let shown = crate::change::show(of_schemas, arguments.json, is_dry_run)
+        .and_then(|()| crate::change::show(&plan.changes, arguments.json, is_dry_run));
+    confirm::warn(&plan.remarks(&sources));
+    let total = of_schemas.len() + plan.changes.len();
+    // This comes before the result of the output, because a closed output counts as a success.
+    if arguments.check && (total > 0 || !plan.drift.is_empty()) {
+        return Err(Failure::Drift);
+    }
+    shown?;
     if total == 0 {
-        eprintln!("the cluster is as {} says", arguments.file.display());
+        eprintln!("{}", without_changes(&plan, &sources));
         return Ok(());
     }
+
+    let changes = plan.changes;
+    warn_of_side_effects(&client, &changes).await;
+    let count = wording::count(total, "change");
     if arguments.dry_run {
         eprintln!("{count} can be made");
         return Ok(());
@@ -126,23 +148,36 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn warn_of_side_effects(admin: &Admin, changes: &[ClusterChange]) {
+/// Says why there is nothing to do.
+fn without_changes(plan: &Plan, sources: &Sources) -> String {
+    if !plan.drift.is_empty() || !plan.denied.is_empty() {
+        return "there is nothing to change, apart from what the warnings name".to_owned();
+    }
+    match sources.only_path() {
+        Some(path) => format!("the cluster is as {} says", path.display()),
+        None => format!("the cluster is as the {} files say", sources.files().len()),
+    }
+}
+
+async fn warn_of_side_effects(client: &Client, changes: &[ClusterChange]) {
     let mut alterations = Vec::new();
+    let mut totals = Vec::new();
     let mut acls = Vec::new();
     let mut memberships = Vec::new();
     for change in changes {
         match &change.step {
             Step::AlterSettings(resource, settings) => alterations.push((resource, &settings[..])),
-            Step::AddPartitions { topic, .. } => {
-                confirm::warn(cleanup::added_partitions_warning(admin, topic).await.as_slice());
-            }
+            Step::AddPartitions { topic, total } => totals.push(PartitionTotal { topic, total: *total }),
             Step::CreateAcl(acl) => acls.push(acl.clone()),
             Step::AddMember(change) | Step::RemoveMember(change) => memberships.push(change.clone()),
             _ => {}
         }
     }
-    confirm::warn(&token_denials::warnings(admin, &acls, &memberships).await);
-    confirm::warn(&cleanup::warnings(admin, &alterations, now_ms()).await);
+
+    let admin = client.admin();
+    confirm::warn(&cleanup::added_partitions_warnings(client, &totals, &BlockingThreads).await.texts);
+    confirm::warn(&token_denials::warnings(&admin, &acls, &memberships).await);
+    confirm::warn(&cleanup::warnings(&admin, &alterations, now_ms()).await);
 }
 
 /// Applies the changes, and stops after the first request in which one fails. For the error message, `earlier` is the

@@ -1,44 +1,63 @@
-//! Compares a file with a cluster. It asks only about the kinds of things that the file has or that are pruned, so that a user
+//! Compares the files with a cluster. It asks only about the kinds of things that the files have or that are pruned, so that a user
 //! with rights to some topics can apply a file with these topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Subscription};
-use highwater_client::internal::{ClientBuilderExt, suggestion};
-use highwater_client::{ErrorCode, Topic};
-use highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
+use highwater_client::internal::suggestion;
+use highwater_client::{Client, ErrorCode, Topic};
+use highwater_common::dead_letters::{GROUP_TOPIC_SETTING, SUBSCRIPTION_TOPIC_SETTING};
+use highwater_common::dependents::{self, Dependent, DependentKind};
 use highwater_common::{quota_limits, wording};
 
-use super::change::{Action, ClusterChange, Detail, Step};
+use super::caller::Caller;
+use super::change::{Action, ClusterChange, Detail, Step, SubscriptionAction};
 use super::document::Mistake;
-use super::file::{Settings, WantedCluster, WantedTopic, as_in_a_file};
+use super::file::{WantedCluster, WantedTopic, as_in_a_file};
+use super::ownership::{Ownership, name_of_acl, name_of_quota};
+use super::settings::{self, SettingChanges, Settings, are_known, has_value};
+use super::sources::Sources;
+use super::subscriptions::{self, WantedSubscription};
 use super::together::{self, Totals};
-use super::{ApplyArguments, Prune, limits, replicas, requests, subscriptions, user_groups};
+use super::{ApplyArguments, Prune, limits, replicas, requests, user_groups};
 use crate::failure::Failure;
 use crate::{acl, output, quota};
 
-/// The result of comparing an `apply` file with the cluster. No change may be applied if `mistakes` is not empty.
+/// The result of comparing the files with the cluster. No change may be applied if it has [`Plan::errors`].
 #[derive(Default)]
 pub(super) struct Plan {
     /// The changes, in the order in which they are shown.
     pub(super) changes: Vec<ClusterChange>,
     pub(super) mistakes: Vec<Mistake>,
+    /// What the caller may not see or change. It is not among the changes.
+    pub(super) denied: Vec<Mistake>,
+    /// The differences that the changes do not resolve.
+    pub(super) drift: Vec<Mistake>,
+    warnings: Vec<Mistake>,
 }
 
 struct ClusterComparison<'a> {
+    client: &'a Client,
     admin: &'a Admin,
+    sources: &'a Sources,
     arguments: &'a ApplyArguments,
+    ownership: &'a Ownership,
+    caller: Caller,
+    /// Whether users, ACLs and replicas are left out, because the caller lacks ALTER on the cluster.
+    skips_cluster_changes: bool,
+    /// What depends on the users that are pruned, and can get the caller as its new owner.
+    dependents: Vec<Dependent>,
     plan: Plan,
     /// The location in the file of each change that the cluster can validate, keyed by the change's index in the plan.
     places: BTreeMap<usize, PlaceInFile<'a>>,
     /// The settings that topics have, once they are known.
     topic_settings: Vec<ConfigEntry>,
     totals: Totals,
-    /// The positions of the changes whose topics all exist, or will once the file is applied.
-    topics_will_exist: BTreeSet<usize>,
+    /// The subscriptions whose topics all exist, or will once the files are applied.
+    topics_will_exist: BTreeSet<&'a str>,
 }
 
-/// The location of a change in the `apply` file, for error messages.
+/// The location of a change in the files, for error messages.
 #[derive(Clone, Copy, Default)]
 struct PlaceInFile<'a> {
     at: Option<usize>,
@@ -51,7 +70,7 @@ impl PlaceInFile<'_> {
     fn of_rejection(self, text: &str) -> Option<usize> {
         let named = self.settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
         match named.max_by_key(|(name, _)| name.len()) {
-            Some((_, (at, _))) => Some(*at),
+            Some((_, setting)) => Some(setting.at),
             None => self.at,
         }
     }
@@ -69,32 +88,64 @@ enum SettingsOwner {
     Group,
 }
 
-/// Returns the changes that make the cluster as the file says.
+impl Plan {
+    /// Returns the reasons why nothing may be changed.
+    pub(super) fn errors(&self, sources: &Sources, arguments: &ApplyArguments) -> Vec<String> {
+        let mut errors: Vec<String> = self.mistakes.iter().map(|mistake| sources.describe(mistake)).collect();
+        if !arguments.skip_denied && !self.denied.is_empty() {
+            errors.extend(self.denied.iter().map(|denial| sources.describe(denial)));
+            errors.push("add --skip-denied to apply only what your permissions cover".to_owned());
+        }
+        errors
+    }
+
+    /// Returns the warnings that are shown after the changes of a plan without errors.
+    pub(super) fn remarks(&self, sources: &Sources) -> Vec<String> {
+        let left_out = self.denied.iter().map(|denial| format!("left out: {}", sources.describe(denial)));
+        left_out.chain(self.drift.iter().chain(&self.warnings).map(|remark| sources.describe(remark))).collect()
+    }
+}
+
+/// Returns the changes that make the cluster as the files say.
 pub(super) async fn compare(
-    admin: &Admin,
+    client: &Client,
     wanted: &WantedCluster,
+    sources: &Sources,
     arguments: &ApplyArguments,
 ) -> Result<Plan, Failure> {
+    let admin = client.admin();
     let mut comparison = ClusterComparison {
-        admin,
+        client,
+        admin: &admin,
+        sources,
         arguments,
-        plan: Plan::default(),
+        ownership: &wanted.ownership,
+        caller: Caller::describe(&admin, &arguments.connect).await?,
+        skips_cluster_changes: arguments.skip_denied && !arguments.check && !may_alter_cluster(&admin).await,
+        dependents: Vec::new(),
+        plan: Plan { warnings: wanted.ownership.warnings.clone(), ..Plan::default() },
         places: BTreeMap::new(),
         topic_settings: Vec::new(),
         totals: Totals::default(),
         topics_will_exist: BTreeSet::new(),
     };
     comparison.limits(wanted).await?;
+    // Users come before groups and subscriptions, which may need a new owner.
     comparison.users(wanted).await?;
-    user_groups::compare(admin, &wanted.user_groups, comparison.prunes(Prune::UserGroups), &mut comparison.plan)
-        .await?;
+    comparison.user_groups(wanted).await?;
     comparison.acls(wanted).await?;
     comparison.quotas(wanted).await?;
     comparison.brokers(wanted).await?;
     comparison.topics(wanted).await?;
     comparison.groups(wanted).await?;
     comparison.subscriptions(wanted).await?;
-    comparison.check().await?;
+    // Finding drift must need only the permissions to read.
+    if !arguments.check {
+        comparison.validate().await?;
+        comparison.guard_own_access();
+        comparison.warn_of_dependents();
+    }
+
     let mut plan = comparison.plan;
     plan.changes.sort_by_key(|change| match change.step {
         Step::DeleteSubscription(_) | Step::DeleteTopic(_) => 1,
@@ -106,29 +157,64 @@ pub(super) async fn compare(
     Ok(plan)
 }
 
-/// Returns the settings that are set for a topic, a broker or all brokers, and not inherited.
-pub(super) fn own_settings(resource: &ConfigResource, entries: &[ConfigEntry]) -> BTreeMap<String, String> {
-    let source = match resource {
-        ConfigResource::Topic(_) => "topic",
-        ConfigResource::Broker(_) => "broker",
-        ConfigResource::Cluster => "cluster",
-    };
-    settings_from(source, entries)
+/// Asks whether the caller has ALTER on the cluster. The requests for users, ACLs and replicas need it, and have no dry
+/// run, but that for user groups has one.
+async fn may_alter_cluster(admin: &Admin) -> bool {
+    !admin.alter_user_groups(&[], true).await.is_err_and(|error| is_denial(&error))
 }
 
-/// Returns the settings that have this source.
-pub(super) fn settings_from(source: &str, entries: &[ConfigEntry]) -> BTreeMap<String, String> {
-    let own = entries.iter().filter(|entry| entry.source == source);
-    own.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
+fn is_denial(error: &highwater_client::Error) -> bool {
+    use ErrorCode::{ClusterAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed};
+    matches!(error.code(), Some(ClusterAuthorizationFailed | GroupAuthorizationFailed | TopicAuthorizationFailed))
 }
 
 impl<'a> ClusterComparison<'a> {
-    fn prunes(&self, kind: Prune) -> bool {
-        self.arguments.prune.contains(&kind)
+    fn prunes_settings(&self) -> bool {
+        self.arguments.prune.contains(&Prune::Settings)
     }
 
     fn reject(&mut self, at: Option<usize>, text: String) {
         self.plan.mistakes.push(Mistake { at, text });
+    }
+
+    /// Notes a difference that no change can resolve. It is a mistake, unless the command only looks for drift.
+    fn conflict(&mut self, at: Option<usize>, text: String) {
+        let list = if self.arguments.check { &mut self.plan.drift } else { &mut self.plan.mistakes };
+        list.push(Mistake { at, text });
+    }
+
+    fn warn(&mut self, text: String) {
+        self.plan.warnings.push(Mistake { at: None, text });
+    }
+
+    /// Returns the cluster's answer, or notes a denial and returns `None`.
+    fn unless_denied<T>(
+        &mut self,
+        at: Option<usize>,
+        answer: highwater_client::Result<T>,
+    ) -> Result<Option<T>, Failure> {
+        match answer {
+            Err(error) if is_denial(&error) => {
+                self.plan.denied.push(Mistake { at, text: error.to_string() });
+                Ok(None)
+            }
+            answer => Ok(Some(answer?)),
+        }
+    }
+
+    /// Awaits the listing of something that only ALTER on the cluster can change. Returns `None` if it is denied.
+    async fn list_to_alter<T>(
+        &mut self,
+        at: Option<usize>,
+        what: &str,
+        listing: impl Future<Output = highwater_client::Result<T>>,
+    ) -> Result<Option<T>, Failure> {
+        if self.skips_cluster_changes {
+            self.plan.denied.push(Mistake { at, text: format!("changing {what} needs ALTER on the cluster") });
+            return Ok(None);
+        }
+        let answer = listing.await;
+        self.unless_denied(at, answer)
     }
 
     /// Adds a change to the plan, without recording its location in the file.
@@ -141,26 +227,42 @@ impl<'a> ClusterComparison<'a> {
         self.places.insert(self.plan.changes.len() - 1, PlaceInFile { at, settings });
     }
 
-    /// Asks the cluster to validate the planned changes, and adds each rejection to the plan's mistakes.
-    async fn check(&mut self) -> Result<(), Failure> {
+    /// Asks the cluster to validate the planned changes, and adds each rejection to the plan's mistakes. A change that is
+    /// denied leaves the plan, so the positions of changes mean nothing afterwards.
+    async fn validate(&mut self) -> Result<(), Failure> {
+        let mut denied = BTreeSet::new();
         for batch in requests::batches(&self.plan.changes) {
             for (position, result) in batch.positions.iter().zip(batch.check(self.admin).await?) {
                 let Err(error) = result else { continue };
-                if error.code() == Some(ErrorCode::UnknownTopicOrPartition) && self.topics_will_exist.contains(position)
+                let change = &self.plan.changes[*position];
+                if error.code() == Some(ErrorCode::UnknownTopicOrPartition)
+                    && let Step::SetSubscription { name, .. } = &change.step
+                    && self.topics_will_exist.contains(name.as_str())
                 {
                     continue;
                 }
                 if error.code() == Some(ErrorCode::PolicyViolation)
-                    && limits::depends_on_new_limits(&self.plan.changes[*position], &self.plan.changes)
+                    && limits::depends_on_new_limits(change, &self.plan.changes)
                 {
                     continue;
                 }
                 let text = error.to_string();
                 let place = self.places.get(position).copied().unwrap_or_default();
                 let at = place.of_rejection(&text);
-                self.plan.mistakes.push(Mistake { at, text });
+                if is_denial(&error) {
+                    denied.insert(*position);
+                    self.plan.denied.push(Mistake { at, text });
+                } else {
+                    self.plan.mistakes.push(Mistake { at, text });
+                }
             }
         }
+        for (position, change) in std::mem::take(&mut self.plan.changes).into_iter().enumerate() {
+            if !denied.contains(&position) {
+                self.plan.changes.push(change);
+            }
+        }
+
         // Apache Kafka, which has other limits, cannot describe nodes.
         if self.totals != Totals::default()
             && let Ok(described) = self.admin.describe_nodes().await
@@ -170,11 +272,43 @@ impl<'a> ClusterComparison<'a> {
         Ok(())
     }
 
+    fn guard_own_access(&mut self) {
+        for loss in self.caller.losses(&self.plan.changes) {
+            if self.arguments.remove_own_access {
+                self.warn(format!("this will {loss}"));
+            } else {
+                self.reject(None, format!("this would {loss}: keep that in a file, or add --remove-own-access"));
+            }
+        }
+    }
+
+    /// Warns of what depends on a pruned user, unless a change gives it a new owner or deletes it.
+    fn warn_of_dependents(&mut self) {
+        for dependent in std::mem::take(&mut self.dependents) {
+            if !self.plan.changes.iter().any(|change| frees(&change.step, &dependent)) {
+                self.warn(dependent.warning());
+            }
+        }
+    }
+
+    /// Returns the principal of a pruned user, if this subscription or dead-letter queue depends on one.
+    fn pruned_owner(&self, kind: DependentKind, name: &str) -> Option<&str> {
+        let dependent = self.dependents.iter().find(|dependent| dependent.kind == kind && dependent.name == name)?;
+        Some(dependent.owner.as_str())
+    }
+
+    /// Describes that the caller replaces an owner.
+    fn takeover(&self, owner: &str) -> Detail {
+        Detail::new("owner", Some(owner), self.caller.principal.as_deref())
+    }
+
     async fn users(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
-        if wanted.users.is_empty() && !self.prunes(Prune::Users) {
+        if wanted.users.is_empty() && !self.ownership.prunes_any(Prune::Users) {
             return Ok(());
         }
-        let existing: BTreeSet<String> = self.admin.list_users().await?.into_iter().map(|user| user.name).collect();
+        let listing = self.admin.list_users();
+        let Some(existing) = self.list_to_alter(None, "users", listing).await? else { return Ok(()) };
+        let existing: BTreeSet<String> = existing.into_iter().map(|user| user.name).collect();
         let new = wanted.users.keys().filter(|user| !existing.contains(*user)).count();
         self.totals.users = if new > 0 { existing.len() + new } else { 0 };
         for (user, (at, password)) in &wanted.users {
@@ -189,48 +323,67 @@ impl<'a> ClusterComparison<'a> {
             }
 
             let Some(password) = password else {
-                self.reject(Some(*at), format!("user {user}: a new user needs password_env or password_file"));
+                self.conflict(Some(*at), format!("user {user}: a new user needs password_env or password_file"));
                 continue;
             };
-            match password.read(&self.arguments.file) {
+            match password.read(self.sources.path(*at)) {
                 Ok(password) => {
                     self.add(action, "user", user, details, Step::SetPassword { user: user.clone(), password })
                 }
-                Err(why) => self.reject(Some(*at), format!("user {user}: {why}")),
+                Err(why) => self.conflict(Some(*at), format!("user {user}: {why}")),
             }
         }
 
-        if self.prunes(Prune::Users) {
-            self.prune_users(wanted, &existing)?;
+        let mut pruned = Vec::from_iter(existing);
+        pruned.retain(|user| !wanted.users.contains_key(user) && self.ownership.prunes(Prune::Users, user));
+        if !pruned.is_empty() {
+            self.prune_users(&pruned).await;
         }
         Ok(())
     }
 
-    fn prune_users(&mut self, wanted: &WantedCluster, existing: &BTreeSet<String>) -> Result<(), Failure> {
-        let prober = self.arguments.connect.builder()?.prober()?;
-        for user in existing.iter().filter(|user| !wanted.users.contains_key(*user)) {
-            if prober.user() == Some(user) {
-                let text = format!("--prune would delete {user}, who runs this command: add the user to the file");
-                self.reject(None, text);
-            }
+    async fn prune_users(&mut self, users: &[String]) {
+        for user in users {
             self.add(Action::Delete, "user", user, Vec::new(), Step::DeleteUser(user.clone()));
         }
+
+        let deletes_caller = users.iter().any(|user| self.caller.is(user));
+        match dependents::of_users(self.client, users).await {
+            Ok(dependents) if deletes_caller => {
+                for dependent in dependents {
+                    self.warn(dependent.warning());
+                }
+            }
+            Ok(dependents) => self.dependents = dependents,
+            Err(warning) => self.warn(warning),
+        }
+    }
+
+    async fn user_groups(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
+        if wanted.user_groups.is_empty() && !self.ownership.prunes_any(Prune::UserGroups) {
+            return Ok(());
+        }
+        let listing = acl::user_groups(self.admin);
+        let Some(existing) = self.list_to_alter(None, "user groups", listing).await? else { return Ok(()) };
+        user_groups::compare(&wanted.user_groups, &existing, self.ownership, &mut self.plan);
         Ok(())
     }
 
     async fn acls(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
-        if wanted.acls.is_empty() && !self.prunes(Prune::Acls) {
+        if wanted.acls.is_empty() && !self.ownership.prunes_any(Prune::Acls) {
             return Ok(());
         }
-        let existing = self.admin.list_acls(&AclFilter::default()).await?;
+        let all = AclFilter::default();
+        let listing = self.admin.list_acls(&all);
+        let Some(existing) = self.list_to_alter(None, "ACLs", listing).await? else { return Ok(()) };
         let meanings: BTreeSet<_> = existing.iter().map(as_in_a_file).collect();
         for new in wanted.acls.keys().filter(|acl| !meanings.contains(acl)) {
             self.totals.acls = self.totals.acls.max(existing.len()) + 1;
             self.add(Action::Create, "acl", &acl::sentence(new), Vec::new(), Step::CreateAcl(new.clone()));
         }
 
-        if self.prunes(Prune::Acls) {
-            for old in existing.into_iter().filter(|acl| !wanted.acls.contains_key(&as_in_a_file(acl))) {
+        for old in existing {
+            if self.ownership.prunes(Prune::Acls, name_of_acl(&old)) && !wanted.acls.contains_key(&as_in_a_file(&old)) {
                 self.add(Action::Delete, "acl", &acl::sentence(&old), Vec::new(), Step::DeleteAcl(old));
             }
         }
@@ -238,34 +391,36 @@ impl<'a> ClusterComparison<'a> {
     }
 
     async fn limits(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
-        let prunes = self.prunes(Prune::Limits);
-        if wanted.limits.is_empty() && !prunes {
+        if wanted.limits.is_empty() && !self.ownership.prunes_any(Prune::Limits) {
             return Ok(());
         }
         let mut existing = limits::existing(self.admin).await?;
         for (prefix, (at, values)) in &wanted.limits {
             let now = existing.remove(prefix).unwrap_or_default();
+            let prunes = self.ownership.prunes(Prune::Limits, prefix);
             if let Some(change) = limits::compare(prefix, &now, values, prunes) {
                 self.plan.changes.push(change);
                 self.place(Some(*at), Some(values));
             }
         }
         for (prefix, now) in &existing {
+            let prunes = self.ownership.prunes(Prune::Limits, prefix);
             self.plan.changes.extend(limits::compare(prefix, now, &Settings::new(), prunes));
         }
         Ok(())
     }
 
     async fn quotas(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
-        let prunes = self.prunes(Prune::Quotas);
-        if wanted.quotas.is_empty() && !prunes {
+        if wanted.quotas.is_empty() && !self.ownership.prunes_any(Prune::Quotas) {
             return Ok(());
         }
-        let existing: BTreeMap<_, _> =
-            self.admin.list_quotas().await?.into_iter().map(|quota| (quota.entity, quota.limits)).collect();
+        let listed = self.admin.list_quotas().await;
+        let Some(existing) = self.unless_denied(None, listed)? else { return Ok(()) };
+        let existing: BTreeMap<_, _> = existing.into_iter().map(|quota| (quota.entity, quota.limits)).collect();
         for entity in wanted.quotas.keys().chain(existing.keys()).collect::<BTreeSet<_>>() {
             let before = existing.get(entity);
             let after = wanted.quotas.get(entity);
+            let prunes = self.ownership.prunes(Prune::Quotas, name_of_quota(entity));
             let mut details = Vec::new();
             let mut limits = BTreeMap::new();
             for (name, kafka_name) in quota_limits::LIMITS {
@@ -300,8 +455,9 @@ impl<'a> ClusterComparison<'a> {
         }
         let alive: Vec<i32> = replicas::live_brokers(self.admin).await?.iter().map(|broker| broker.id).collect();
         // Only a single broker lists the settings that are not set.
-        let known = self.settings_of_any(&alive).await?;
-        for (resource, at, settings) in &wanted.brokers {
+        let known = self.settings_of_any(&alive).await.ok_or_else(|| Failure::error("no node is alive"))?;
+        let Some(known) = self.unless_denied(None, known)? else { return Ok(()) };
+        for (resource, at, values) in &wanted.brokers {
             let (kind, name) = match resource {
                 ConfigResource::Broker(id) if !alive.contains(id) => {
                     self.reject(
@@ -313,76 +469,75 @@ impl<'a> ClusterComparison<'a> {
                 ConfigResource::Broker(id) => ("broker", id.to_string()),
                 _ => ("settings", "of all brokers".to_owned()),
             };
-            if are_known(settings, &known, &mut self.plan.mistakes) {
+            if are_known(values, &known, &mut self.plan.mistakes) {
                 let entries = self.admin.describe_configs(resource, None, false).await?;
-                let own = own_settings(resource, &entries);
-                self.settings(SettingsOwner::Resource(resource.clone()), kind, &name, *at, settings, &own);
+                let difference = settings::compare(values, &settings::own(resource, &entries), self.prunes_settings());
+                self.alter_settings(SettingsOwner::Resource(resource.clone()), kind, &name, *at, values, difference);
             }
         }
         Ok(())
     }
 
-    async fn settings_of_any(&self, brokers: &[i32]) -> Result<Vec<ConfigEntry>, Failure> {
-        let mut failure = Failure::error("no node is alive");
+    /// Returns the settings of the first broker that describes them, or the last error. Without brokers, returns `None`.
+    async fn settings_of_any(&self, brokers: &[i32]) -> Option<highwater_client::Result<Vec<ConfigEntry>>> {
+        let mut failure = None;
         for id in brokers {
             match self.admin.describe_configs(&ConfigResource::Broker(*id), None, false).await {
-                Ok(entries) => return Ok(entries),
-                Err(error) => failure = error.into(),
+                Ok(entries) => return Some(Ok(entries)),
+                Err(error) => failure = Some(Err(error)),
             }
         }
-        Err(failure)
+        failure
     }
 
-    fn settings(
+    /// Adds a change of settings to the plan, unless there is no difference.
+    fn alter_settings(
         &mut self,
         owner: SettingsOwner,
         kind: &'static str,
         name: &str,
         at: usize,
         wanted: &'a Settings,
-        own: &BTreeMap<String, String>,
+        SettingChanges { details, changes }: SettingChanges,
     ) {
-        let mut details = Vec::new();
-        let mut changes = Vec::new();
-        for (key, (_, to)) in wanted {
-            let from = own.get(key);
-            if from.is_some_and(|from| is_spelling_of(to, from)) {
-                continue;
-            }
-            details.push(Detail::new(key, from, Some(to)));
-            changes.push(ConfigChange::Set(key.clone(), to.clone()));
+        if changes.is_empty() {
+            return;
         }
-        if self.prunes(Prune::Settings) {
-            for (key, from) in own.iter().filter(|(key, _)| !wanted.contains_key(*key)) {
-                details.push(Detail::new(key, Some(from), None));
-                changes.push(ConfigChange::Unset(key.clone()));
-            }
-        }
-
-        if !changes.is_empty() {
-            let step = match owner {
-                SettingsOwner::Resource(resource) => Step::AlterSettings(resource, changes),
-                SettingsOwner::Group => Step::AlterGroup(name.to_owned(), changes),
-            };
-            self.add(Action::Change, kind, name, details, step);
-            self.place(Some(at), Some(wanted));
-        }
+        let step = match owner {
+            SettingsOwner::Resource(resource) => Step::AlterSettings(resource, changes),
+            SettingsOwner::Group => Step::AlterGroup(name.to_owned(), changes),
+        };
+        self.add(Action::Change, kind, name, details, step);
+        self.place(Some(at), Some(wanted));
     }
 
     async fn groups(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
-        for (group, (at, settings)) in &wanted.groups {
-            let entries = self.admin.describe_group_configs(group).await?;
-            if are_known(settings, &entries, &mut self.plan.mistakes) {
-                let own = settings_from("group", &entries);
-                self.settings(SettingsOwner::Group, "group", group, *at, settings, &own);
+        for (group, (at, values)) in &wanted.groups {
+            let described = self.admin.describe_group_configs(group).await;
+            let Some(entries) = self.unless_denied(Some(*at), described)? else { continue };
+            if !are_known(values, &entries, &mut self.plan.mistakes) {
+                continue;
             }
+
+            let own = settings::with_source("group", &entries);
+            let mut difference = settings::compare(values, &own, self.prunes_settings());
+            if let Some(owner) = self.pruned_owner(DependentKind::DeadLetterQueue, group)
+                && let Some(topic) = values.get(GROUP_TOPIC_SETTING)
+            {
+                // The user who sets the topic becomes the owner, even if it stays the same.
+                let set_topic = ConfigChange::Set(GROUP_TOPIC_SETTING.to_owned(), topic.value.clone());
+                if !difference.changes.contains(&set_topic) {
+                    difference.changes.push(set_topic);
+                }
+                difference.details.push(self.takeover(owner));
+            }
+            self.alter_settings(SettingsOwner::Group, "group", group, *at, values, difference);
         }
         Ok(())
     }
 
     async fn subscriptions(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
-        let prunes = self.prunes(Prune::Subscriptions);
-        if wanted.subscriptions.is_empty() && !prunes {
+        if wanted.subscriptions.is_empty() && !self.ownership.prunes_any(Prune::Subscriptions) {
             return Ok(());
         }
 
@@ -391,9 +546,9 @@ impl<'a> ClusterComparison<'a> {
         for (name, subscription) in &wanted.subscriptions {
             let now = existing.iter().find(|candidate| candidate.name == *name);
 
-            if self.prunes(Prune::Topics)
-                && let Some(topic) =
-                    subscription.topics().find(|topic| topics.contains(*topic) && !wanted.topics.contains_key(*topic))
+            let mut unnamed = subscription.topics().filter(|topic| !wanted.topics.contains_key(*topic));
+            if let Some(topic) =
+                unnamed.find(|topic| topics.contains(*topic) && self.ownership.prunes(Prune::Topics, topic))
             {
                 let text = format!("--prune would delete topic {topic}, which subscription {name} uses");
                 self.reject(Some(subscription.at), text);
@@ -409,28 +564,59 @@ impl<'a> ClusterComparison<'a> {
                 continue;
             }
 
-            match subscription.compare(now, self.arguments) {
-                Ok(difference) if difference.settings.is_empty() => {}
-                Ok(subscriptions::Difference { details, settings }) => {
-                    if subscription.topics().all(|topic| will_exist(topic, wanted, &topics)) {
-                        self.topics_will_exist.insert(self.plan.changes.len());
-                    }
-                    let action = if now.is_none() { Action::Create } else { Action::Change };
-                    let step = Step::SetSubscription { name: name.clone(), is_new: now.is_none(), settings };
-                    self.add(action, "subscription", name, details, step);
-                    self.place(Some(subscription.at), Some(&subscription.settings));
-                }
-                Err(Mistake { at, text }) => self.reject(at, format!("subscription {name}: {text}")),
+            if subscription.topics().all(|topic| will_exist(topic, wanted, &topics)) {
+                self.topics_will_exist.insert(name.as_str());
             }
+            self.set_subscription(name, subscription, now);
         }
 
-        if prunes {
-            for old in existing.iter().filter(|old| !wanted.subscriptions.contains_key(&old.name)) {
-                let step = Step::DeleteSubscription(old.name.clone());
-                self.add(Action::Delete, "subscription", &old.name, Vec::new(), step);
+        for Subscription { name, .. } in &existing {
+            if !wanted.subscriptions.contains_key(name) && self.ownership.prunes(Prune::Subscriptions, name) {
+                self.add(Action::Delete, "subscription", name, Vec::new(), Step::DeleteSubscription(name.clone()));
             }
         }
         Ok(())
+    }
+
+    /// Creates or alters a subscription. The caller takes over one that has lost its owner, or is about to.
+    fn set_subscription(&mut self, name: &str, wanted: &'a WantedSubscription, now: Option<&Subscription>) {
+        let mut difference = match wanted.compare(now, self.sources, self.arguments) {
+            Ok(difference) => difference,
+            Err(Mistake { at, text }) => {
+                self.conflict(at, format!("subscription {name}: {text}"));
+                return;
+            }
+        };
+        if let Some(owner) = self.pruned_owner(DependentKind::Subscription, name) {
+            difference.details.push(self.takeover(owner));
+        } else if let Some(now) = now
+            && now.is_paused_by_deletion
+        {
+            difference.details.push(self.takeover(&now.owner));
+        }
+
+        let action = match now {
+            None => SubscriptionAction::Create,
+            Some(now) if now.is_paused_by_deletion => {
+                difference.details.push(Detail::new("state", Some("paused"), Some("delivering")));
+                SubscriptionAction::AlterAndResume
+            }
+            Some(now) if now.is_paused => {
+                let command = format!("highwater subscription resume {name}");
+                let text = format!("subscription {name} is paused, and stays so until you run `{command}`");
+                self.plan.drift.push(Mistake::new(wanted.at, text));
+                SubscriptionAction::Alter
+            }
+            Some(_) => SubscriptionAction::Alter,
+        };
+        if difference.details.is_empty() {
+            return;
+        }
+
+        let shown = if action == SubscriptionAction::Create { Action::Create } else { Action::Change };
+        let step = Step::SetSubscription { name: name.to_owned(), action, settings: difference.settings };
+        self.add(shown, "subscription", name, difference.details, step);
+        self.place(Some(wanted.at), Some(&wanted.settings));
     }
 
     async fn topics(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
@@ -440,42 +626,55 @@ impl<'a> ClusterComparison<'a> {
         self.totals.replicas = together::total_replicas(wanted, &existing);
 
         let mut pruned = Vec::new();
-        if self.prunes(Prune::Topics) {
-            let unnamed = existing.values().filter(|old| !old.is_internal && !wanted.topics.contains_key(&old.name));
-            pruned.extend(unnamed.map(|old| old.name.clone()));
+        for Topic { name, is_internal, .. } in existing.values().copied() {
+            if !is_internal && !wanted.topics.contains_key(name) && self.ownership.prunes(Prune::Topics, name) {
+                pruned.push(name.clone());
+            }
         }
 
         let mut names = Vec::new();
         for (name, topic) in &wanted.topics {
-            if existing.contains_key(name) && (!topic.settings.is_empty() || self.prunes(Prune::Settings)) {
+            if existing.contains_key(name) && (!topic.settings.is_empty() || self.prunes_settings()) {
                 names.push(name.clone());
             }
         }
         names.extend(pruned.iter().cloned());
-        let current = self.current_settings(&names).await?;
+        let mut current = self.current_settings(&names).await?;
 
         for (name, topic) in &wanted.topics {
-            match existing.get(name) {
-                Some(now) => self.change_topic(now, current.get(name), topic).await?,
-                None => self.create_topic(name, topic).await,
-            }
+            let Some(now) = existing.get(name) else {
+                self.create_topic(name, topic).await;
+                continue;
+            };
+            let described = match current.remove(name) {
+                Some(described) => self.unless_denied(Some(topic.at), described)?,
+                None => None,
+            };
+            self.change_topic(now, described.as_ref(), topic).await?;
         }
 
         if !pruned.is_empty() && self.is_deletion_disabled().await {
-            self.reject(None, "--prune would delete topics, and the cluster has delete.topic.enable=false".to_owned());
+            self.conflict(
+                None,
+                "--prune would delete topics, and the cluster has delete.topic.enable=false".to_owned(),
+            );
         }
         for name in pruned {
-            if current[&name].is_protected {
-                self.reject(None, format!("--prune would delete topic {name}, which has delete.protection=true"));
+            // If the caller may not see the settings, the cluster still protects the topic.
+            if current[&name].as_ref().is_ok_and(|described| described.is_protected) {
+                self.conflict(None, format!("--prune would delete topic {name}, which has delete.protection=true"));
             }
             self.add(Action::Delete, "topic", &name, Vec::new(), Step::DeleteTopic(name.clone()));
         }
         Ok(())
     }
 
-    async fn current_settings(&mut self, topics: &[String]) -> Result<BTreeMap<String, CurrentSettings>, Failure> {
+    async fn current_settings(
+        &mut self,
+        topics: &[String],
+    ) -> Result<BTreeMap<String, highwater_client::Result<CurrentSettings>>, Failure> {
         requests::topic_settings(self.admin, topics, |name, entries| {
-            let own = own_settings(&ConfigResource::Topic(name.to_owned()), &entries);
+            let own = settings::own(&ConfigResource::Topic(name.to_owned()), &entries);
             let is_protected = has_value(&entries, "delete.protection", "true");
             self.topic_settings = entries;
             CurrentSettings { own, is_protected }
@@ -488,8 +687,8 @@ impl<'a> ClusterComparison<'a> {
     async fn is_deletion_disabled(&self) -> bool {
         let brokers = replicas::live_brokers(self.admin).await.unwrap_or_default();
         let ids: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
-        let entries = self.settings_of_any(&ids).await;
-        entries.is_ok_and(|entries| has_value(&entries, "delete.topic.enable", "false"))
+        let entries = self.settings_of_any(&ids).await.and_then(Result::ok);
+        entries.is_some_and(|entries| has_value(&entries, "delete.topic.enable", "false"))
     }
 
     async fn create_topic(&mut self, name: &str, wanted: &'a WantedTopic) {
@@ -511,9 +710,9 @@ impl<'a> ClusterComparison<'a> {
         if !known.is_empty() && !are_known(&wanted.settings, known, &mut self.plan.mistakes) {
             return;
         }
-        for (key, (_, value)) in &wanted.settings {
-            topic = topic.config(key, value);
-            details.push(Detail::new(key, None, Some(value)));
+        for (key, setting) in &wanted.settings {
+            topic = topic.config(key, &setting.value);
+            details.push(setting.detail(key, None));
         }
         let partitions = wanted.partitions.map(|(_, count)| count);
         self.add(Action::Create, "topic", name, details, Step::CreateTopic { topic, partitions });
@@ -532,14 +731,15 @@ impl<'a> ClusterComparison<'a> {
             && are_known(&wanted.settings, &self.topic_settings, &mut self.plan.mistakes)
         {
             let owner = SettingsOwner::Resource(ConfigResource::Topic(name.clone()));
-            self.settings(owner, "topic", name, wanted.at, &wanted.settings, &current.own);
+            let difference = settings::compare(&wanted.settings, &current.own, self.prunes_settings());
+            self.alter_settings(owner, "topic", name, wanted.at, &wanted.settings, difference);
         }
         if let Some((at, total)) = wanted.partitions {
             let before = partitions;
             partitions = usize::try_from(total).unwrap_or_default();
             if partitions < before {
-                let why = "partitions cannot be removed. Copy its records to a new topic instead";
-                self.reject(Some(at), format!("topic {name} has {before} partitions, not {total}: {why}"));
+                let why = "partitions cannot be removed. Use `highwater topic copy` instead";
+                self.conflict(Some(at), format!("topic {name} has {before} partitions, not {total}: {why}"));
             } else if partitions > before {
                 let details = vec![Detail::new("partitions", Some(before), Some(partitions))];
                 self.add(Action::Change, "topic", name, details, Step::AddPartitions { topic: name.clone(), total });
@@ -557,15 +757,17 @@ impl<'a> ClusterComparison<'a> {
         if now.partitions.iter().all(|partition| partition.replicas.len() == replicas) {
             return Ok(());
         }
-        let targets = replicas::targets(now, &self.admin.reassignments().await?);
+        let listing = self.admin.reassignments();
+        let Some(moves) = self.list_to_alter(Some(at), "replicas", listing).await? else { return Ok(()) };
+        let targets = replicas::targets(now, &moves);
         let Some(before) = targets.iter().map(Vec::len).find(|count| *count != replicas) else { return Ok(()) };
         let topic = now.name.clone();
         let alive = replicas::live_brokers(self.admin).await?.len();
         if replicas > alive {
             let alive = wording::count(alive, "node");
-            self.reject(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));
+            self.conflict(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));
         } else if now.partitions.iter().any(|partition| partition.leader < 0) {
-            self.reject(
+            self.conflict(
                 Some(at),
                 format!("partitions of {topic} have no leader, and cannot move: see `highwater cluster health`"),
             );
@@ -586,36 +788,19 @@ fn uses_topic(subscription: &Subscription, topic: &str) -> bool {
     subscription.topics().contains(&topic) || subscription.setting(SUBSCRIPTION_TOPIC_SETTING) == Some(topic)
 }
 
-/// Whether a file's value is one that a broker lists in its canonical spelling, as `True` is `true`.
-fn is_spelling_of(written: &str, canonical: &str) -> bool {
-    let items: Vec<&str> = written.split(',').map(str::trim).collect();
-    written == canonical
-        || items.join(",") == canonical
-        || canonical.parse::<bool>().is_ok() && written.eq_ignore_ascii_case(canonical)
-        || written.parse::<i64>().is_ok_and(|number| number.to_string() == canonical)
-}
-
-/// Adds a mistake for each unknown setting, which brokers may accept, and for each secret one, which cannot be compared
-/// or shown. Returns true if there was neither.
-fn are_known(settings: &Settings, known: &[ConfigEntry], mistakes: &mut Vec<Mistake>) -> bool {
-    let before = mistakes.len();
-    for (name, (at, _)) in settings {
-        match known.iter().find(|entry| entry.name == *name) {
-            Some(entry) if entry.is_sensitive => {
-                mistakes.push(Mistake::new(*at, format!("{name} is secret: set it in the configuration of each node")));
-            }
-            Some(_) => {}
-            None => {
-                let near = suggestion::nearest(name, known.iter().map(|entry| entry.name.as_str()));
-                let hint = near.map(|near| format!(": did you mean {near}?")).unwrap_or_default();
-                mistakes.push(Mistake::new(*at, format!("unknown setting {name}{hint}")));
-            }
+/// Whether a step gives a subscription or a dead-letter queue a new owner, or removes it.
+fn frees(step: &Step, dependent: &Dependent) -> bool {
+    let names_topic = |change: &ConfigChange| match change {
+        ConfigChange::Set(name, _) | ConfigChange::Unset(name) => name == GROUP_TOPIC_SETTING,
+        ConfigChange::Append(..) | ConfigChange::Subtract(..) => false,
+    };
+    match (dependent.kind, step) {
+        (DependentKind::Subscription, Step::SetSubscription { name, .. } | Step::DeleteSubscription(name)) => {
+            *name == dependent.name
         }
+        (DependentKind::DeadLetterQueue, Step::AlterGroup(group, changes)) => {
+            *group == dependent.name && changes.iter().any(names_topic)
+        }
+        _ => false,
     }
-    mistakes.len() == before
-}
-
-fn has_value(entries: &[ConfigEntry], name: &str, value: &str) -> bool {
-    let current = entries.iter().find(|entry| entry.name == name).and_then(|entry| entry.value.as_ref());
-    current.is_some_and(|current| current.trim().eq_ignore_ascii_case(value))
 }

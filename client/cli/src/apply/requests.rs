@@ -7,7 +7,7 @@ use highwater_client::admin::{
 };
 use highwater_client::{ErrorCode, ScramMechanism};
 
-use super::change::{ClusterChange, Step};
+use super::change::{ClusterChange, Step, SubscriptionAction};
 use super::replicas;
 use crate::failure::Failure;
 
@@ -163,8 +163,8 @@ async fn send(admin: &Admin, steps: &[&Step], dry_run: bool) -> Result<Vec<highw
         Step::DeleteUser(user) => vec![admin.delete_user(user).await],
         Step::AlterLimits { prefix, limits } => vec![admin.alter_limits(prefix, limits, mode).await],
         Step::AlterGroup(group, changes) => vec![admin.alter_group_configs(group, changes, dry_run).await],
-        Step::SetSubscription { name, is_new, settings } => {
-            vec![set_subscription(admin, name, *is_new, settings, dry_run).await]
+        Step::SetSubscription { name, action, settings } => {
+            vec![set_subscription(admin, name, *action, settings, dry_run).await]
         }
         Step::DeleteSubscription(name) => vec![admin.delete_subscription(name).await],
         Step::SetReplicas { topic, partitions, replicas } => {
@@ -177,14 +177,19 @@ async fn send(admin: &Admin, steps: &[&Step], dry_run: bool) -> Result<Vec<highw
 async fn set_subscription(
     admin: &Admin,
     name: &str,
-    is_new: bool,
+    action: SubscriptionAction,
     settings: &[(String, Option<String>)],
     dry_run: bool,
 ) -> highwater_client::Result<()> {
     let settings = settings.iter().map(|(name, value)| SettingChange { name, value: value.as_deref() });
-    if !is_new {
+    if action != SubscriptionAction::Create {
         let changes: Vec<_> = settings.collect();
-        return admin.alter_subscription(name, &changes, ChangeMode::dry_run_if(dry_run)).await.map(drop);
+        admin.alter_subscription(name, &changes, ChangeMode::dry_run_if(dry_run)).await?;
+        // The cluster resumes a subscription only once it has an owner again.
+        if action == SubscriptionAction::AlterAndResume && !dry_run {
+            admin.resume_subscription(name).await?;
+        }
+        return Ok(());
     }
     let settings: Vec<_> = settings.filter_map(|change| Some((change.name, change.value?))).collect();
     if admin.create_subscription(name, &settings, dry_run).await?.secret.is_some() && !dry_run {
@@ -226,16 +231,16 @@ fn new_partitions(step: &Step) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Fetches the settings of each topic, and returns the result of `keep` for them by topic name.
+/// Fetches the settings of each topic, and returns the result of `keep` for them, or the topic's error, by topic name.
 pub(super) async fn topic_settings<T>(
     admin: &Admin,
     topics: &[String],
     mut keep: impl FnMut(&str, Vec<ConfigEntry>) -> T,
-) -> Result<BTreeMap<String, T>, Failure> {
+) -> Result<BTreeMap<String, highwater_client::Result<T>>, Failure> {
     let mut kept = BTreeMap::new();
     for topics in topics.chunks(CHANGES_PER_REQUEST) {
         for (topic, entries) in topics.iter().zip(admin.describe_topic_configs(topics).await?) {
-            kept.insert(topic.clone(), keep(topic, entries?));
+            kept.insert(topic.clone(), entries.map(|entries| keep(topic, entries)));
         }
     }
     Ok(kept)

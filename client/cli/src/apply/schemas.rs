@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::ApplyArguments;
 use super::document::{Entry, Mistake, quoted};
 use super::export::key;
+use super::sources::Sources;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
@@ -198,13 +199,12 @@ fn reference(entry: &Entry<'_>) -> Result<(String, VersionName), Mistake> {
 /// Returns the registry and its changes. A file without schemas needs no registry.
 pub(super) async fn compare(
     tables: &[SubjectTable],
+    sources: &Sources,
     arguments: &ApplyArguments,
-    text: &str,
 ) -> Result<Option<(Registry, SchemaPlan)>, Failure> {
     if tables.is_empty() {
         return Ok(None);
     }
-    let line_ends: Vec<usize> = text.match_indices('\n').map(|(at, _)| at).collect();
     let mut wanted = WantedSchemas::default();
     for SubjectTable { name, config, mode, schemas } in tables {
         if !config.is_empty() {
@@ -215,9 +215,8 @@ pub(super) async fn compare(
         }
 
         for table in schemas {
-            let line = line_ends.partition_point(|end| *end < table.at) + 1;
-            let place = format!("{}, line {line}", arguments.file.display());
-            let root = table.root(name, &arguments.file, &place);
+            let place = sources.place(table.at);
+            let root = table.root(name, sources.path(table.at), &place);
             let Some(numbers) = table.numbers else {
                 wanted.drafts.add(&root)?;
                 continue;

@@ -10,7 +10,9 @@ use highwater_common::subscription::{self, HEADERS, SECRET_URL};
 
 use super::change::Detail;
 use super::document::{Entry, Mistake, quoted};
-use super::file::{Password, SecretKind, Settings};
+use super::file::{Password, SecretKind};
+use super::settings::{Setting, Settings, removal, with_units};
+use super::sources::Sources;
 use super::{ApplyArguments, Prune};
 use crate::failure::Failure;
 
@@ -64,14 +66,14 @@ impl WantedSubscription {
         let mut settings = own.as_ref().map(settings).transpose()?.unwrap_or_default();
         let names = topics.one_or_more()?.iter().map(Entry::name).collect::<Result<Vec<_>, _>>()?;
         let names: BTreeSet<&str> = names.iter().flat_map(|names| names.split(',')).map(str::trim).collect();
-        settings.insert(TOPICS.to_owned(), (topics.at, Vec::from_iter(names).join(",")));
+        settings.insert(TOPICS.to_owned(), Setting::verbatim(topics.at, Vec::from_iter(names).join(",")));
 
         let mut secrets = BTreeMap::new();
         if url.is_table() {
             let source = Password::parse(&url, SecretKind::Header, url.fields(["value_env", "value_file"])?)?;
             secrets.insert(SECRET_URL.to_owned(), (url.at, source));
         } else {
-            settings.insert(URL.to_owned(), (url.at, url.name()?));
+            settings.insert(URL.to_owned(), Setting::verbatim(url.at, url.name()?));
         }
         if let Some(source) = Password::parse(entry, SecretKind::Signing, [variable, file])? {
             secrets.insert(SECRET.to_owned(), (entry.at, Some(source)));
@@ -93,20 +95,21 @@ impl WantedSubscription {
     /// Returns the topics that the subscription reads, and its dead-letter topic.
     pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
         let names = [TOPICS, highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING].into_iter();
-        names.filter_map(|name| self.settings.get(name)).flat_map(|(_, names)| names.split(','))
+        names.filter_map(|name| self.settings.get(name)).flat_map(|names| names.value.split(','))
     }
 
     /// Returns what to change in a subscription, or what to create it with.
     pub(super) fn compare(
         &self,
         now: Option<&Subscription>,
+        sources: &Sources,
         arguments: &ApplyArguments,
     ) -> Result<Difference, Mistake> {
         let mut difference = Difference::default();
-        for (name, (_, to)) in self.settings.iter().filter(|(name, _)| now.is_none() || *name != START) {
+        for (name, setting) in self.settings.iter().filter(|(name, _)| now.is_none() || *name != START) {
             let from = now.and_then(|now| now.setting(name));
-            if from != Some(to) {
-                difference.add(name, from, Some(to), Some(to.clone()));
+            if from != Some(setting.value.as_str()) {
+                difference.add(setting.detail(name, from), Some(setting.value.clone()));
             }
         }
 
@@ -118,20 +121,20 @@ impl WantedSubscription {
             None => difference.settings.iter().any(|(name, _)| name == URL),
         };
         if has_secret_url && self.settings.contains_key(URL) {
-            difference.add(SECRET_URL, Some(HIDDEN), None, None);
+            difference.add(removal(SECRET_URL, HIDDEN), None);
         }
 
         for (name, (at, source)) in &self.secrets {
             let exists = own.clone().any(|setting| setting.name == *name);
             let is_kept = exists && (name == SECRET || !has_new_url);
             let value = match source {
-                Some(source) if !is_kept || arguments.reset_passwords => source.read(&arguments.file),
+                Some(source) if !is_kept || arguments.reset_passwords => source.read(sources.path(*at)),
                 _ if is_kept => continue,
                 _ if name == SECRET_URL => Err("a new secret url needs value_env or value_file".to_owned()),
                 _ => Err("a new header, and each header after a new url, needs value_env or value_file".to_owned()),
             };
             let value = value.map_err(|why| Mistake::new(*at, format!("{name}: {why}")))?;
-            difference.add(name, exists.then_some(HIDDEN), Some(HIDDEN), Some(value));
+            difference.add(Detail::new(name, exists.then_some(HIDDEN), Some(HIDDEN)), Some(value));
         }
 
         for setting in own {
@@ -140,7 +143,7 @@ impl WantedSubscription {
                 continue;
             }
             if arguments.prune.contains(&Prune::Settings) {
-                difference.add(&setting.name, Some(setting.value.as_deref().unwrap_or(HIDDEN)), None, None);
+                difference.add(removal(&setting.name, setting.value.as_deref().unwrap_or(HIDDEN)), None);
             } else if has_new_url && setting.name.starts_with(HEADERS) {
                 let text =
                     format!("a new url would remove {}: name it in the file, or add --prune settings", setting.name);
@@ -152,9 +155,10 @@ impl WantedSubscription {
 }
 
 impl Difference {
-    fn add(&mut self, name: &str, from: Option<&str>, to: Option<&str>, value: Option<String>) {
-        self.details.push(Detail::new(name, from, to));
-        self.settings.push((name.to_owned(), value));
+    /// Adds a change of the setting that `detail` names.
+    fn add(&mut self, detail: Detail, value: Option<String>) {
+        self.settings.push((detail.key.clone(), value));
+        self.details.push(detail);
     }
 }
 
@@ -165,14 +169,15 @@ fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
         if [TOPICS, URL, SECRET_URL, SECRET].contains(&name.as_str()) || name.starts_with(HEADERS) {
             return Err(leaf.mistake("write topics, url, secret_env and headers beside the settings, not among them"));
         }
-        let value = subscription::setting(&name, &leaf.exact()?).map_err(|why| Mistake::new(leaf.at, why))?;
+        let written = leaf.exact()?;
+        let value = subscription::setting(&name, &written).map_err(|why| Mistake::new(leaf.at, why))?;
         if value.is_empty() {
             return Err(
                 leaf.mistake("the value is empty: to remove the setting, leave it out and add --prune settings")
             );
         }
         let value = if WORDS.contains(&name.as_str()) { value.to_lowercase() } else { value };
-        if settings.insert(name, (leaf.at, value)).is_some() {
+        if settings.insert(name, Setting { at: leaf.at, value, written }).is_some() {
             return Err(leaf.mistake("this setting is there twice"));
         }
     }
@@ -193,7 +198,9 @@ pub(super) fn lines(subscription: &Subscription) -> String {
         .filter(|setting| !setting.is_default && ![TOPICS, URL, SECRET_URL].contains(&setting.name.as_str()))
     {
         lines += &match (&setting.value, setting.name.strip_prefix(HEADERS)) {
-            (Some(value), _) => format!("settings.{} = {}\n", quoted(&setting.name), quoted(value)),
+            (Some(value), _) => {
+                format!("settings.{} = {}\n", quoted(&setting.name), quoted(&with_units(&setting.name, value)))
+            }
             (None, Some(header)) => {
                 format!("headers.{} = {{}} # To create this header, add value_env or value_file.\n", quoted(header))
             }

@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 use highwater_client::admin::{Admin, MembershipChange, UserGroups};
 use highwater_protocol::capacity::MAX_GROUP_MEMBERS;
 
+use super::Prune;
 use super::change::{Action, ClusterChange, Step};
 use super::document::{Entry, Mistake, quoted};
 use super::export::key;
+use super::ownership::Ownership;
 use super::plan::Plan;
 use crate::failure::Failure;
 use crate::{acl, user_group};
 
-/// Parses the TOML table of one user group, and adds the group to `groups`.
-pub(super) fn parse(entry: &Entry<'_>, groups: &mut UserGroups) -> Result<(), Mistake> {
+/// Parses the TOML table of one user group, and returns its name and its members.
+pub(super) fn parse(entry: &Entry<'_>) -> Result<(String, BTreeSet<String>), Mistake> {
     let name = user_group::name(&entry.key).map_err(|why| entry.mistake(why))?;
     let [Some(list)] = entry.fields(["members"])? else {
         return Err(entry.mistake("name its members, as in members = [\"ann\", \"bob\"]"));
@@ -23,21 +25,13 @@ pub(super) fn parse(entry: &Entry<'_>, groups: &mut UserGroups) -> Result<(), Mi
     for element in list.elements() {
         members.insert(user_group::member(&element.name()?).map_err(|why| element.mistake(why))?);
     }
-    if groups.insert(name, members).is_some() {
-        return Err(entry.mistake("this group is there twice"));
-    }
-    Ok(())
+    Ok((name, members))
 }
 
 /// Adds one change to a plan for each member that differs.
-pub(super) async fn compare(admin: &Admin, wanted: &UserGroups, prunes: bool, plan: &mut Plan) -> Result<(), Failure> {
-    if wanted.is_empty() && !prunes {
-        return Ok(());
-    }
-    let existing = acl::user_groups(admin).await?;
-
+pub(super) fn compare(wanted: &UserGroups, existing: &UserGroups, ownership: &Ownership, plan: &mut Plan) {
     let mut total: usize = existing.values().map(BTreeSet::len).sum();
-    for (group, member) in missing(wanted, &existing) {
+    for (group, member) in missing(wanted, existing) {
         let step = Step::AddMember(MembershipChange::add(group, member));
         plan.changes.push(change(Action::Create, group, member, step));
         total += 1;
@@ -47,13 +41,12 @@ pub(super) async fn compare(admin: &Admin, wanted: &UserGroups, prunes: bool, pl
         plan.mistakes.push(Mistake { at: None, text });
     }
 
-    for (group, member) in missing(&existing, wanted) {
-        if prunes || wanted.contains_key(group) {
+    for (group, member) in missing(existing, wanted) {
+        if wanted.contains_key(group) || ownership.prunes(Prune::UserGroups, group) {
             let step = Step::RemoveMember(MembershipChange::remove(group, member));
             plan.changes.push(change(Action::Delete, group, member, step));
         }
     }
-    Ok(())
 }
 
 /// Exports the cluster's user groups as TOML tables, one for each group.
