@@ -34,6 +34,7 @@ highwater_protocol::plantable! {
     QueueIgnoresLostRecords: "a queue takes the records that replaced lost ones for finished",
     FailedRecordsUnsaved: "a save leaves out the records that the queue has given up",
     QueueDeliversEarly: "a queue hands out a delayed record before its time",
+    KeyFreedBeforeSave: "a queue hands out the next record of a key before the end of the earlier one is saved",
     OvertakenSaveCounts: "a coordinator stores a save of a queue after a later one of the same leader",
     OldLeaderSaves: "a coordinator stores a save of a queue after a later leader has loaded it",
     OldGenerationSaves: "a coordinator stores a save of a queue that was reset since",

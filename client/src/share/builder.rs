@@ -22,7 +22,7 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
 #[non_exhaustive]
 pub enum AcquireMode {
     /// Whole batches, from each leader. This is faster for quick work. Records beyond the limit of a poll wait for the
-    /// next ones, while their locks run.
+    /// next ones, while their locks run. A group with `share.order=key` locks no more than the limit on each leader.
     BatchOptimized = 0,
     /// No more than the limit of the poll, from all leaders together.
     #[default]

@@ -155,8 +155,8 @@ impl<'a> RecordStream<'a> {
         self.visit(self.record_bytes, |_| ())
     }
 
-    /// Returns the length of the record's key as it is stored.
-    pub(super) fn key_length(&self) -> i64 {
+    /// Returns the length of the record's key as it is stored, which is -1 for a null key.
+    pub fn key_length(&self) -> i64 {
         self.key_length
     }
 

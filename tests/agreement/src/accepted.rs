@@ -371,6 +371,15 @@ const ACCEPTED: &[Accepted] = &[
     stays(
         None,
         "*",
+        "*configs[share.order]",
+        ("absent", "{*"),
+        Reason::Design,
+        "Highwater lists this group setting, which makes a share group keep the order of each key. Kafka does not have \
+        the setting.",
+    ),
+    stays(
+        None,
+        "*",
         "*configs[share.record.max.age.ms]",
         ("absent", "{*"),
         Reason::Design,

@@ -19,6 +19,16 @@ crate::choice! {
 }
 
 crate::choice! {
+    /// The order in which a share group gets the records of a partition.
+    pub enum DeliveryOrder {
+        /// Any record may be handed out while earlier ones are unfinished.
+        None = "none",
+        /// A record is handed out only after the earlier ones with its key are finished.
+        Key = "key",
+    }
+}
+
+crate::choice! {
     /// What happens to a dead letter that cannot be written.
     pub enum LetterFailure {
         /// The node retries until the dead letter is written.

@@ -19,11 +19,12 @@ use super::item_budget::ItemBudget;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
 use super::{prefix_limits, tiering};
-use crate::config::declared::group::LETTER_TOPIC;
+use crate::config::declared::group::{LETTER_TOPIC, SHARE_ORDER};
 use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
 use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};
 use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use crate::config::describe::{BrokerSettings, ResourceSettings};
+use crate::config::share::DeliveryOrder;
 use crate::config::topic::{CleanupPolicy, check_together};
 use crate::config::{ConfigDef, ConfigType, Settings, live};
 use crate::rejection::Rejection;
@@ -272,6 +273,9 @@ fn config_changes(
     if kind == ResourceType::Group && LETTER_TOPIC.is_set(now) && !LETTER_TOPIC.is_set(&after) {
         after.remove(LETTER_OWNER);
     }
+    if kind == ResourceType::Group {
+        check_order(image, &after)?;
+    }
     if kind == ResourceType::Topic {
         check_together(&after).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
         check_delay(image, &after, fixed)?;
@@ -393,6 +397,15 @@ fn checked_value(
         ResourceType::ClientMetrics => live::check_client_metrics_value(def, &value)?,
     }
     Ok(value)
+}
+
+/// Rejects an order of keys for a group while a node of an older release may lead, because it would ignore the setting.
+fn check_order(image: &Image, group: &Settings) -> Result<(), Rejection> {
+    if SHARE_ORDER.get(group) == DeliveryOrder::None || image.has_ordered_queues() {
+        return Ok(());
+    }
+    let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
+    Err(Rejection::new(ErrorCode::InvalidConfig, format!("{SHARE_ORDER}=key needs highwater.version 17: {advice}")))
 }
 
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently

@@ -12,6 +12,8 @@ mod verify;
 
 use std::sync::Arc;
 
+use highwater_protocol::ids::Offset;
+
 pub use self::marker::{ListedPartition, WriteMarker, WriteMarkers};
 pub use self::verify::{VerificationId, Verify};
 use crate::queue::{DropReason, Origin, QueueId, StoreRequest};
@@ -37,6 +39,9 @@ pub enum Effect {
     WriteDeadLetters(Arc<QueueId>, Origin),
     /// Logs that a queue hands out no new records, because it has reached its limit of delayed records.
     LogFullQueue(Arc<QueueId>),
+    /// Logs that a queue hands out no new records, because its window is full of records that wait for their turn. Most
+    /// of them wait for the record at this offset.
+    LogStuckKey(Arc<QueueId>, Offset),
     /// Counts records that have left a queue without being done, and without a dead letter.
     CountDropped(Arc<QueueId>, DropReason, u64),
 }

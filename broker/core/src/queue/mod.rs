@@ -7,6 +7,7 @@
 //! is `data/queues`, and the coordinator's is `group/share`.
 
 mod failed;
+mod key;
 mod read;
 mod request;
 mod settings;
@@ -14,6 +15,7 @@ mod stored;
 
 pub use self::failed::FailedRange;
 pub(crate) use self::failed::shorten;
+pub use self::key::{KeyHash, RecordKey};
 pub use self::read::{Batches, MAX_HEADERS, Read, Run};
 pub use self::request::{
     Action, Claim, DeadLetters, DeadRecord, DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange,

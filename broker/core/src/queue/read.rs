@@ -1,5 +1,5 @@
-//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are
-//! due.
+//! What a read of the log has found, as far as a queue needs to know: which offsets have records, when they are
+//! due, and their keys.
 
 use std::ops::Range;
 
@@ -10,6 +10,7 @@ use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError};
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::stream::RecordStream;
 
+use super::key::{KeyHasher, RecordKey};
 use super::request::{LockedRange, Wanted};
 use crate::config::topic::TopicConfig;
 
@@ -47,6 +48,8 @@ pub struct Run {
     pub timestamp: i64,
     /// When the records are due, or 0.
     pub deliver_at: i64,
+    /// The key of the records.
+    pub key: RecordKey,
 }
 
 /// Verified batches of the log.
@@ -119,9 +122,10 @@ impl Read {
                 batch_records: header.count.unsigned_abs() as usize,
                 timestamp: 0,
                 deliver_at: 0,
+                key: if needs_keys(header, wanted) { RecordKey::Absent } else { RecordKey::Unread },
             };
             let before = read.runs.len();
-            let added = needs_records(header, wanted, config).then(|| read.add_records(&batch, whole, config));
+            let added = needs_records(header, wanted, config).then(|| read.add_records(&batch, whole, wanted, config));
             match added {
                 Some(Ok(())) => {}
                 Some(Err(error @ RecordsError::NoMemory(_))) => return Err(error),
@@ -141,21 +145,50 @@ impl Read {
         Ok(read)
     }
 
+    /// Returns what the read tells about the key at an offset. An offset without a record has no key.
+    pub(crate) fn key_at(&self, offset: i64) -> RecordKey {
+        if !self.offsets.contains(&offset) {
+            return RecordKey::Unread;
+        }
+        match self.runs.get(self.runs.partition_point(|run| run.last < offset)) {
+            Some(run) if run.first <= offset => run.key,
+            _ => RecordKey::Absent,
+        }
+    }
+
     /// Adds a run for each record of a batch.
-    fn add_records(&mut self, batch: &Batch, whole: Run, config: &TopicConfig) -> Result<(), RecordsError> {
+    fn add_records(
+        &mut self,
+        batch: &Batch,
+        whole: Run,
+        wanted: &Wanted,
+        config: &TopicConfig,
+    ) -> Result<(), RecordsError> {
+        let reads_keys = needs_keys(&batch.header, wanted);
         let mut next = whole.first;
         let payload = batch.payload();
         let stream = RecordStream::new(&batch.header, &payload, config.max_decompressed_bytes)?;
         let mut stream = stream.with_header_limit(MAX_HEADERS);
         while let Some(record) = stream.advance()? {
-            let header = if config.delays_delivery { stream.summary(|_| ())?.deliver_at } else { None };
+            let mut key = whole.key;
+            let mut header = None;
+            // The length of a null key is negative.
+            if reads_keys && let Ok(length) = usize::try_from(stream.key_length()) {
+                let mut hasher = KeyHasher::new(length);
+                header = stream.summary(|piece| hasher.add(piece))?.deliver_at;
+                key = RecordKey::Hash(hasher.finish());
+            } else if config.delays_delivery {
+                header = stream.summary(|_| ())?.deliver_at;
+            }
+
             // Produce has checked the header, unless the record is older than the setting.
             let due = deliver_at(header.as_slice()).ok().flatten().unwrap_or(0);
             let run = Run {
                 first: record.offset,
                 last: record.offset,
                 timestamp: record.timestamp,
-                deliver_at: due,
+                deliver_at: if config.delays_delivery { due } else { 0 },
+                key,
                 ..whole
             };
             if !self.add_record(run, &mut next, whole.last) {
@@ -181,8 +214,13 @@ fn is_compressed(header: &BatchHeader) -> bool {
     header.compression().is_ok_and(|codec| codec != Compression::None)
 }
 
-/// Whether the records of a batch have to be decoded, because its header does not tell their offsets or times.
+/// Whether the records of a batch have to be decoded, because its header does not tell their offsets, times or keys.
 fn needs_records(header: &BatchHeader, wanted: &Wanted, config: &TopicConfig) -> bool {
     let has_holes = header.next_offset().0 - header.base_offset != i64::from(header.count);
-    has_holes || wanted.needs_timestamps || config.delays_delivery
+    has_holes || wanted.needs_timestamps || config.delays_delivery || needs_keys(header, wanted)
+}
+
+/// Whether a batch has records whose keys the queue needs.
+fn needs_keys(header: &BatchHeader, wanted: &Wanted) -> bool {
+    wanted.keys_from.is_some_and(|first| first < header.next_offset())
 }

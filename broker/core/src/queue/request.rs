@@ -262,6 +262,8 @@ pub struct Wanted {
     pub reads_committed: bool,
     /// Whether the age of each record matters.
     pub needs_timestamps: bool,
+    /// The offset from which on the queue needs the keys of the records, if it needs any.
+    pub keys_from: Option<Offset>,
 }
 
 /// Why a request to a queue has failed.

@@ -5,9 +5,10 @@ use crate::cluster::Cluster;
 use crate::config::Settings;
 use crate::config::declared::group::{
     LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_DELIVERY_COUNT_LIMIT,
-    SHARE_ISOLATION_LEVEL, SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
+    SHARE_ISOLATION_LEVEL, SHARE_ORDER, SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE,
+    SHARE_RETRY_BACKOFF_MS,
 };
-use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset, ShareConfig};
+use crate::config::share::{DeliveryOrder, IsolationLevel, LetterFailure, OffsetReset, ShareConfig};
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
 
@@ -44,6 +45,9 @@ pub struct QueueSettings {
     pub start: Start,
     /// Whether records of aborted transactions are left out, and those of open ones held back.
     pub reads_committed: bool,
+    /// Whether a record is held back until the earlier ones with its key are finished. A push subscription orders its
+    /// records itself, after it has locked them.
+    pub keeps_key_order: bool,
     /// How long a lock lasts, unless the worker names a time.
     pub lock_ms: u64,
     /// The number of failed attempts after which a record is given up. `None` if the caller, such as a push
@@ -123,6 +127,7 @@ impl QueueSettings {
         Self {
             start: Start::Offset(subscription.map_or(0, |subscription| subscription.start(id.topic_id, id.partition))),
             reads_committed: settings.is_none_or(|settings| settings.reads_committed),
+            keeps_key_order: false,
             lock_ms: 0,
             attempt_limit: None,
             window: settings.map_or(1, DeliverySettings::window),
@@ -163,6 +168,7 @@ impl QueueSettings {
         Self {
             start,
             reads_committed: SHARE_ISOLATION_LEVEL.get(own) == IsolationLevel::ReadCommitted,
+            keeps_key_order: SHARE_ORDER.get(own) == DeliveryOrder::Key,
             lock_ms: limited.lock_ms,
             attempt_limit: Some(limited.attempt_limit),
             window: limited.window,

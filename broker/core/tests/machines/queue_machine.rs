@@ -8,7 +8,9 @@ use bytes::Bytes;
 use highwater_core::cluster::Cluster;
 use highwater_core::config::Settings;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::controller::image::Image;
+use highwater_core::controller::image::{Image, ResourceType};
+use highwater_core::controller::registration::Registration;
+use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::data::{Acks, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until};
@@ -16,6 +18,8 @@ use highwater_core::memory::MemoryPressure;
 use highwater_core::queue::*;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
+use highwater_protocol::message::IncrementalAlterConfigsRequest;
+use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::queue::DELIVER_AT;
 use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::builder::BatchBuilder;
@@ -40,6 +44,8 @@ struct TestQueue {
     now: u64,
     settings: Settings,
     image: Image,
+    /// Whether the topic lacks `delivery.delay.enable`.
+    ignores_delays: bool,
     stored: Loaded,
     /// The messages that the coordinator has not got, if it is slow.
     held: Option<Vec<StoreRequest>>,
@@ -56,8 +62,54 @@ impl TestQueue {
         Self { stored, term: 1, ..Self::default() }
     }
 
-    fn config() -> TopicConfig {
-        TopicConfig { delays_delivery: true, ..TopicConfig::default() }
+    fn config(&self) -> TopicConfig {
+        TopicConfig { delays_delivery: !self.ignores_delays, ..TopicConfig::default() }
+    }
+
+    fn leading<'a>(&self, config: &'a TopicConfig, cluster: &'a Cluster) -> LeaderContext<'a> {
+        LeaderContext {
+            now: Monotonic(self.now),
+            wall: Timestamp(WALL + self.now.cast_signed()),
+            dispute_ms: 0,
+            epoch: LeaderEpoch(self.term),
+            folded: EntryId::default(),
+            in_sync: 1,
+            voters: 1,
+            memory: MemoryPressure::Enough,
+            config,
+            cluster,
+        }
+    }
+
+    /// Replaces the image with that of a new cluster, in which the group has this value of `share.order`.
+    fn set_order(&mut self, order: &str) {
+        let broker = Registration { node_id: 1, cluster_id: Uuid::from_u128(7), ..Registration::default() };
+        let setting = AlterableConfig {
+            name: "share.order".to_owned(),
+            value: Some(order.to_owned()),
+            ..AlterableConfig::default()
+        };
+        let resource = AlterConfigsResource {
+            resource_type: ResourceType::Group.number(),
+            resource_name: "g".to_owned(),
+            configs: vec![setting],
+        };
+        let alter = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+        let requests = [
+            controller::Request::RegisterBroker(broker),
+            controller::Request::IncrementalAlterConfigs(alter, Arc::default()),
+        ];
+
+        let config = self.config();
+        let cluster = Cluster::default();
+        let mut machine = ControllerMachine::default();
+        for request in requests {
+            let mut outcome = Outcome::default();
+            machine.decide(&self.leading(&config, &cluster), request, Token(0), &mut outcome);
+            let Some(Append::Command(bytes)) = outcome.append else { panic!("the controller changes nothing") };
+            machine.fold(EntryId::default(), Entry::Command(&bytes));
+        }
+        self.image = Image::clone(&machine.view());
     }
 
     fn view(&self) -> View {
@@ -70,18 +122,9 @@ impl TestQueue {
         act: impl FnOnce(&mut DataMachine, &LeaderContext<'_>, &mut Outcome<Reply>),
     ) -> Option<QueueReply> {
         let (mut outcome, own) = (Outcome::default(), self.token);
-        let at = LeaderContext {
-            now: Monotonic(self.now),
-            wall: Timestamp(WALL + self.now.cast_signed()),
-            dispute_ms: 0,
-            epoch: LeaderEpoch(self.term),
-            folded: EntryId::default(),
-            in_sync: 1,
-            voters: 1,
-            memory: MemoryPressure::Enough,
-            config: &Self::config(),
-            cluster: &Cluster::default(),
-        };
+        let config = self.config();
+        let cluster = Cluster::default();
+        let at = self.leading(&config, &cluster);
         act(&mut self.machine, &at, &mut outcome);
         if let Some(Append::Batch(bytes)) = outcome.append {
             let header = BatchHeader::decode(&bytes).expect("decodes");
@@ -109,6 +152,7 @@ impl TestQueue {
                     }
                 }
                 Effect::CountDropped(_, reason, records) => self.print(format!("dropped {records}: {}", reason.name())),
+                Effect::LogStuckKey(_, offset) => self.print(format!("stuck behind {}", offset.0)),
                 other => panic!("unexpected {other:?}"),
             }
         }
@@ -157,13 +201,18 @@ impl TestQueue {
         self.ask(None, Action::Stored(request.fence, result.into(), log));
     }
 
+    /// Writes one batch. With `keys=a,b`, it has a record for each key, and `-` stands for a null key.
     fn produce(&mut self, command: &Command<'_>) {
         let mut builder = BatchBuilder::new(Compression::None);
         let due = command
             .number("due")
             .map(|ms| Header { key: DELIVER_AT.into(), value: Some((WALL + ms).to_string().into()) });
-        for _ in 0..command.number("records").unwrap_or(1) {
-            builder.push(&Record { headers: due.iter().cloned().collect(), ..Record::new(None, Some("v"), WALL) });
+        let keys: Vec<Option<&str>> = match command.value("keys") {
+            Some(keys) => keys.split(',').map(|key| (key != "-").then_some(key)).collect(),
+            None => vec![None; usize::try_from(command.number("records").unwrap_or(1)).expect("positive")],
+        };
+        for key in keys {
+            builder.push(&Record { headers: due.iter().cloned().collect(), ..Record::new(key, Some("v"), WALL) });
         }
         let batch = builder.build().expect("builds");
         let header = BatchHeader::decode(&batch).expect("decodes");
@@ -180,7 +229,8 @@ impl TestQueue {
         self.step(|machine, at, out| machine.decide(at, request, Token(0), out));
     }
 
-    /// Takes records as the broker does. With `read=N`, a read ends after that many batches.
+    /// Takes records as the broker does. With `read=N`, a read ends after that many batches. With `reads`, each read
+    /// is printed.
     fn take(&mut self, who: &str, command: &Command<'_>) {
         let max_records = usize::try_from(command.number("max").unwrap_or(100)).expect("positive");
         let mode = if command.has("batches") { Mode::Batches(4) } else { Mode::Records };
@@ -199,9 +249,13 @@ impl TestQueue {
             let next = found.last().map_or(self.view().high_watermark, |batch| batch.header.next_offset());
             let bytes: Bytes = found.iter().flat_map(|batch| batch.bytes.to_vec()).collect();
             let batches = Batches { bytes, next, aborted: Vec::new() };
-            let mut read = Read::of(&batches, &wanted, &Self::config(), LeaderEpoch(self.term), Offset(self.log_start))
+            let mut read = Read::of(&batches, &wanted, &self.config(), LeaderEpoch(self.term), Offset(self.log_start))
                 .expect("has memory");
             read.runs.retain(|run| !self.aborted.contains(&run.batch));
+            if command.has("reads") {
+                let keys = if wanted.keys_from.is_some() { " with keys" } else { "" };
+                self.print(format!("read {}{keys}", span(read.offsets.start, read.offsets.end - 1)));
+            }
 
             let Some(QueueReply::Locked(locked)) = self.ask(None, Action::Lock(holder(who), limits, read)) else {
                 continue;
@@ -228,6 +282,8 @@ impl Script for TestQueue {
                 let (name, value) = who.split_once('=').expect("a setting");
                 self.settings.insert(format!("group.share.{name}"), value.to_owned());
             }
+            "order" => self.set_order(who),
+            "no-delays" => self.ignores_delays = true,
             "produce" => (0..command.number("times").unwrap_or(1)).for_each(|_| self.produce(command)),
             "take" => self.take(who, command),
             "settle" => drop(

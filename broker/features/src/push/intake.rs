@@ -1,12 +1,11 @@
 //! Takes records from a queue, and reads them again when their bytes were not kept.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::subscriptions::Order;
-use highwater_core::queue::{Holder, Limits, LockId, LockTime, LockedRange, MAX_HEADERS, Mode, QueueError};
+use highwater_core::queue::{Holder, KeyHash, Limits, LockId, LockTime, LockedRange, MAX_HEADERS, Mode, QueueError};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{Batch, RecordsError};
@@ -45,7 +44,7 @@ pub(super) struct TakenRecords {
 pub(super) enum ReadRecord {
     Record {
         lane: usize,
-        key: Option<u64>,
+        key: Option<KeyHash>,
         timestamp: i64,
         bytes: usize,
         payload: Option<Payload>,
@@ -53,7 +52,7 @@ pub(super) enum ReadRecord {
     /// A record that names a schema and does not decode, whatever the filter is.
     Undecoded {
         lane: usize,
-        key: Option<u64>,
+        key: Option<KeyHash>,
         timestamp: i64,
         why: String,
     },
@@ -349,23 +348,20 @@ impl RecordSearch {
 
     /// Returns the hash of a record's key, or `None` if the record has no key or the subscription does not order by
     /// key.
-    fn hash_of_key(&self, record: &Record) -> Option<u64> {
+    fn hash_of_key(&self, record: &Record) -> Option<KeyHash> {
         if self.plan.settings.order != Order::Key {
             return None;
         }
-        // Not the hash of the partitioner, by which all keys of a partition may have the same remainder.
-        let mut hasher = DefaultHasher::new();
-        record.key.as_ref()?.hash(&mut hasher);
-        Some(hasher.finish())
+        record.key.as_deref().map(KeyHash::of)
     }
 
-    fn lane_of(&self, key: Option<u64>, offset: i64) -> usize {
+    fn lane_of(&self, key: Option<KeyHash>, offset: i64) -> usize {
         let settings = &self.plan.settings;
         if settings.order != Order::Key {
             return 0;
         }
         // Records without a key have no order. Neighbours stay together, so that batches are full.
-        let number = key.unwrap_or(offset.unsigned_abs() / settings.max_records as u64);
+        let number = key.map_or(offset.unsigned_abs() / settings.max_records as u64, |key| key.0);
         usize::try_from(number % settings.lanes as u64).expect("there are few lanes")
     }
 

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::ops::Range;
 
 use highwater_core::controller::subscriptions::{DeliverySettings, Order};
+use highwater_core::queue::KeyHash;
 
 use super::limits::{PUSH_KEPT_BYTES, PUSH_MEMORY_MS};
 use super::payload::{BODY_OVERHEAD, Payload};
@@ -18,7 +19,7 @@ const ASIDE: usize = 1;
 pub(super) struct Held {
     pub(super) offset: i64,
     /// The hash of the record's key, if the subscription orders by key.
-    pub(super) key: Option<u64>,
+    pub(super) key: Option<KeyHash>,
     /// The maximum number of records in this record's batch. It is lowered when a failed batch is split.
     pub(super) batch_limit: usize,
     /// Number of attempts that have failed.

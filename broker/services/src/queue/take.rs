@@ -181,7 +181,8 @@ impl Queue {
     pub(super) async fn has_record(&self, offset: Offset) -> Result<bool, QueueError> {
         let bytes = self.read(offset.0..=offset.0, 0).await?;
         let batches = Batches { bytes, next: offset, aborted: Vec::new() };
-        let wanted = Wanted { offsets: offset..offset, reads_committed: false, needs_timestamps: false };
+        let wanted =
+            Wanted { offsets: offset..offset, reads_committed: false, needs_timestamps: false, keys_from: None };
         let (_, read) = self.find_records(batches, wanted, LeaderEpoch::default()).await?;
         Ok(read.runs.iter().any(|run| (run.first..=run.last).contains(&offset.0)))
     }

@@ -15,6 +15,7 @@ use crate::topic::setting;
 const EXAMPLES: &str = "\
 Examples:
   highwater group alter thumbnails --set share.delivery.count.limit=3
+  highwater group alter billing --set share.order=key
   highwater group alter thumbnails --set share.retry.backoff.ms=5s --dead-letter dlq.photos";
 
 /// Arguments of `group alter`.

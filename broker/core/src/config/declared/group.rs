@@ -2,7 +2,7 @@
 
 use super::coordinator::*;
 use super::share_coordinator::*;
-use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset};
+use crate::config::share::{DeliveryOrder, IsolationLevel, LetterFailure, OffsetReset};
 
 crate::settings! {
     /// Where the group starts in a topic that it has not read before: `earliest`, `latest`, or an age such as
@@ -11,6 +11,10 @@ crate::settings! {
 
     /// With `read_committed`, the group gets no records of open or aborted transactions.
     SHARE_ISOLATION_LEVEL: IsolationLevel = "share.isolation.level".default("read_uncommitted");
+
+    /// With `key`, a worker gets a record only after the earlier records with the same key in its partition are
+    /// finished.
+    SHARE_ORDER: DeliveryOrder = "share.order".default("none").highwater_only();
 
     /// Whether members may renew their locks.
     SHARE_RENEW_ACKNOWLEDGE_ENABLE: bool = "share.renew.acknowledge.enable".default("true");

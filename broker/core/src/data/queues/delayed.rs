@@ -9,7 +9,7 @@ use crate::queue::{DelayedRecord, MAX_DELAYED};
 /// The delayed records of a queue, and their changes that the coordinator has not confirmed yet.
 pub(super) struct Delayed {
     by_offset: BTreeMap<i64, DelayedRecord>,
-    /// The due time and the offset of each record.
+    /// The due time and the offset of each record that is not parked.
     by_time: BTreeSet<(i64, i64)>,
     /// The offsets that were added or removed since the last confirmed save, with the number of that change.
     unsaved: BTreeMap<i64, u64>,
@@ -67,6 +67,24 @@ impl Delayed {
         self.by_offset.insert(record.offset, record);
         self.by_time.insert((record.not_before, record.offset));
         self.unsaved.insert(record.offset, change);
+    }
+
+    /// Hides a record from [`Self::next`] until it is unparked. It stays delayed, so there is nothing to save.
+    pub(super) fn park(&mut self, offset: i64) {
+        if let Some(record) = self.by_offset.get(&offset) {
+            self.by_time.remove(&(record.not_before, offset));
+        }
+    }
+
+    pub(super) fn unpark(&mut self, offset: i64) {
+        if let Some(record) = self.by_offset.get(&offset) {
+            self.by_time.insert((record.not_before, offset));
+        }
+    }
+
+    /// Whether a record is delayed, and not parked.
+    pub(super) fn is_scheduled(&self, offset: i64) -> bool {
+        self.by_offset.get(&offset).is_some_and(|record| self.by_time.contains(&(record.not_before, offset)))
     }
 
     /// Ends the back-off of all records that wait for a retry, so that they are due now. The change is saved only as

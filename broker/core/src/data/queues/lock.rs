@@ -5,13 +5,15 @@
 //! leaves no lock behind, and two workers that have read the same records cannot both get them.
 //!
 //! `lock` walks the offsets in order, so records that wait for another attempt come before new ones. It finishes
-//! offsets without a record, delays records that are not due, and gives up those that are too old.
+//! offsets without a record, delays records that are not due, and gives up those that are too old. In a queue that keeps
+//! the order of keys, it blocks the records that have to wait for their turn.
 //!
 //! Poison messages are isolated by bisection. Once records have used half of their attempts, and at least two, each
 //! further take gets half as many of their batch, and no other records. A record's last retry is made alone.
 
 use highwater_protocol::ids::{Monotonic, Offset};
 
+use super::keys::Turn;
 use super::state::QueueState;
 use super::window::{RESENT, Span, SpanState};
 use crate::machine::LeaderContext;
@@ -39,7 +41,7 @@ impl QueueState {
     pub(super) fn peek(&self, view: &View, max_records: usize) -> Option<Wanted> {
         let first = self.first_available(view)?;
         let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
-        let below = match self.end {
+        let mut below = match self.end {
             Some(end) if end < reach && self.free_slots_for_new() > 0 => {
                 reach.min(end + count(self.free_slots_for_new()))
             }
@@ -49,16 +51,34 @@ impl QueueState {
             }
         };
 
+        let mut keys_from = None;
+        if let (Some(keys), Some(end)) = (&self.keys, self.end) {
+            // Later takes need all unknown keys, however few records this one wants.
+            if keys.first_unknown() == Some(first) {
+                let last = keys.last_unknown(first..first.saturating_add(count(self.settings.window)));
+                below = below.max(last.unwrap_or(first) + 1);
+            }
+            let unread = keys.first_unread(end);
+            keys_from = (unread < below).then_some(Offset(unread));
+        }
+
         Some(Wanted {
             offsets: Offset(first)..Offset(below).min(self.readable_end(view)),
             reads_committed: self.settings.reads_committed,
             needs_timestamps: self.settings.max_age_ms.is_some(),
+            keys_from,
         })
     }
 
     /// Locks available records among those that were read, and no others (queue rule 8).
-    pub(super) fn lock(&mut self, holder: Holder, limits: Limits, read: &Read, at: &LeaderContext<'_>) -> Locked {
+    pub(super) fn lock(&mut self, holder: Holder, mut limits: Limits, read: &Read, at: &LeaderContext<'_>) -> Locked {
         debug_assert!(self.end.is_some(), "records are handed out before the queue has a start (queue rule 7)");
+
+        self.learn_keys(read);
+        // A worker that got a whole batch would hold up all its keys.
+        if self.keys.is_some() && matches!(limits.mode, Mode::Batches(_)) {
+            limits.mode = Mode::Records;
+        }
 
         let lock = LockId { generation: self.generation, term: at.epoch, holder };
         let until = self.lock_end(limits.lock, at);
@@ -100,9 +120,12 @@ impl QueueState {
         if passes_end {
             self.end = Some(below);
         }
-        let removed = self.window.remove(first, below - 1, Span::is_available);
+        let removed = self.window.remove(first, below - 1, Span::is_pending);
         if passes_end || !removed.is_empty() {
             self.change();
+        }
+        for span in removed {
+            self.note_finished(span.first..=span.last);
         }
     }
 
@@ -118,6 +141,15 @@ impl QueueState {
         }
 
         while let Some(mut span) = self.next_available(run) {
+            let turn = self.turn(span.first);
+            if turn == Turn::Unknown {
+                return false;
+            }
+            // Each record has a turn of its own.
+            if self.keys.is_some() {
+                span.last = span.first;
+            }
+
             if is_early {
                 self.take_out(&span);
                 self.delay(&span, run.deliver_at);
@@ -126,6 +158,10 @@ impl QueueState {
             if is_old && span.not_before != RESENT {
                 self.take_out(&span);
                 self.give_up(span, DropReason::Age, TOO_OLD, at.earliest());
+                continue;
+            }
+            if turn == Turn::Later {
+                self.block(span);
                 continue;
             }
 
@@ -149,7 +185,7 @@ impl QueueState {
     /// Returns the first available records of a run: either unfinished records in the queue's window, or new records at
     /// the queue's end offset.
     fn next_available(&self, run: &Run) -> Option<Span> {
-        if let Some(span) = self.window.within(run.first, run.last).find(|span| span.is_available()) {
+        if let Some(span) = self.window.first_available_within(run.first, run.last) {
             return Some(Span { first: span.first.max(run.first), last: span.last.min(run.last), ..span.clone() });
         }
 
@@ -162,7 +198,12 @@ impl QueueState {
 
     /// Removes available records from the queue's window of unfinished records, or advances the queue's end offset past
     /// them if they are new.
-    fn take_out(&mut self, span: &Span) {
+    pub(super) fn take_out(&mut self, span: &Span) {
+        if let Some(keys) = &mut self.keys
+            && self.end == Some(span.first)
+        {
+            keys.add_new(span.first);
+        }
         self.window.remove(span.first, span.last, Span::is_available);
         self.end = self.end.max(Some(span.last + 1));
     }

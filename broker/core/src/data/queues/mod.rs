@@ -10,8 +10,10 @@
 
 mod delayed;
 mod failed;
+mod keys;
 mod lock;
 mod messages;
+mod order;
 mod running;
 mod settle;
 mod state;

@@ -4,9 +4,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{Monotonic, Timestamp};
+use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 use uuid::Uuid;
 
+use super::keys::Keys;
 use super::messages::Messages;
 use super::state::QueueState;
 use crate::cluster::Cluster;
@@ -27,8 +28,10 @@ const IDLE_MS: u64 = 600_000;
 /// How long to wait before waking the next waiting request, in case the request that was woken last does not take all
 /// available records.
 const WAKE_MS: u64 = 50;
-/// The interval between log warnings that a queue has reached its limit of delayed records.
+/// The interval between log warnings that a queue has reached its limit of delayed or blocked records.
 const WARNING_MS: u64 = 3_600_000;
+/// How long blocked records have to keep all new ones out of the window before the log warns of it.
+const STALL_MS: u64 = 60_000;
 
 /// The context of one step of a queue: the leader's state that it reads, and the outcome that it adds to.
 pub(super) struct QueueStep<'a, 'b> {
@@ -72,6 +75,7 @@ pub(super) struct RunningQueue {
     used_at: Monotonic,
     /// The earliest time for the next warning that the queue is full.
     warns_from: Monotonic,
+    stall: Option<Stall>,
     /// Whether the queue has to be dropped from memory. Its next use loads it again.
     pub(super) is_over: bool,
 }
@@ -81,6 +85,13 @@ struct Waiter {
     token: Token,
     /// Whether the request waits until the queue is ready. Otherwise it waits for records.
     for_ready: bool,
+}
+
+/// A time in which the window is full, has blocked records, and takes no new ones.
+struct Stall {
+    /// The queue's end during that time.
+    end: Option<i64>,
+    since: Monotonic,
 }
 
 /// A reply that waits until a change is saved.
@@ -106,6 +117,7 @@ impl RunningQueue {
             unsaved: VecDeque::new(),
             used_at: now,
             warns_from: now,
+            stall: None,
             is_over: false,
         }
     }
@@ -298,6 +310,7 @@ impl RunningQueue {
 
         state.delayed.confirm(self.messages.saved);
         state.failed.confirm(self.messages.saved);
+        state.free_keys(self.messages.saved);
         while let Some(UnsavedReply { token, reply, .. }) =
             self.unsaved.pop_front_if(|unsaved| unsaved.change <= self.messages.saved)
         {
@@ -355,6 +368,7 @@ impl RunningQueue {
             self.warns_from = now.after_ms(WARNING_MS);
             step.effect(Effect::LogFullQueue(Arc::clone(&self.id)));
         }
+        self.warn_of_stuck_key(step);
 
         if self.used_at.after_ms(IDLE_MS) <= now {
             self.is_over |= !self.is_busy();
@@ -369,6 +383,24 @@ impl RunningQueue {
             self.wake_at,
         ];
         deadlines.into_iter().flatten().fold(self.used_at.after_ms(IDLE_MS), Monotonic::min)
+    }
+
+    /// Logs which record holds up the most others, once blocked records have stalled the queue for `STALL_MS`.
+    fn warn_of_stuck_key(&mut self, step: &mut QueueStep<'_, '_>) {
+        let now = step.at.now;
+        let Some(state) = self.state.as_ref().filter(|state| state.is_full_of_blocked_records()) else {
+            self.stall = None;
+            return;
+        };
+        self.stall.take_if(|stall| stall.end != state.end);
+        let since = self.stall.get_or_insert(Stall { end: state.end, since: now }).since;
+
+        if since.after_ms(STALL_MS).max(self.warns_from) <= now
+            && let Some(offset) = state.keys.as_ref().and_then(Keys::first_of_longest_line)
+        {
+            self.warns_from = now.after_ms(WARNING_MS);
+            step.effect(Effect::LogStuckKey(Arc::clone(&self.id), Offset(offset)));
+        }
     }
 
     /// Whether a request, a message, a lock or a dead letter keeps the queue in the memory.

@@ -104,9 +104,11 @@ impl QueueState {
             match verdict {
                 Verdict::Done => {
                     self.change();
+                    self.note_finished(span.first..=span.last);
                 }
                 Verdict::Gap => {
                     self.change();
+                    self.note_finished(span.first..=span.last);
                     self.count_dropped(DropReason::Gap, span.records() as u64);
                 }
                 Verdict::Release { delay_ms, reason } => self.fail(span, *delay_ms, reason, at.earliest()),
@@ -137,6 +139,7 @@ impl QueueState {
             let was_in_window = !self.window.remove(offset, offset, |_| true).is_empty();
             if was_in_window || was_delayed {
                 self.change();
+                self.note_finished(offset..=offset);
             }
             return Ok(());
         }
@@ -152,6 +155,9 @@ impl QueueState {
         }
         self.end = Some(offset + 1);
         self.change();
+        // The record itself holds up its key, too, until this change is saved.
+        self.note_unfinished(end..=offset);
+        self.note_finished(offset..=offset);
         Ok(())
     }
 

@@ -4,6 +4,7 @@ use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
 
 use super::delayed::Delayed;
 use super::failed::Failed;
+use super::keys::Keys;
 use super::window::{RESENT, Span, SpanState, Window};
 use crate::delayed_budget::DelayedBudget;
 use crate::machine::LeaderContext;
@@ -31,10 +32,12 @@ pub(super) struct QueueState {
     pub(super) window: Window,
     pub(super) delayed: Delayed,
     pub(super) failed: Failed,
+    /// The keys of the records, while the queue keeps their order.
+    pub(super) keys: Option<Keys>,
     /// Counts the changes that have to be saved.
     pub(super) changes: u64,
-    /// The number of the change that set the queue's start offset. It must be saved before any record is handed out
-    /// (queue rule 7).
+    /// The number of the change that set the queue's start offset (queue rule 7), or of the last one before the queue
+    /// began to keep the order of keys (queue rule 12). It must be saved before any record is handed out.
     pub(super) began: u64,
     /// No lock ends before this time.
     pub(super) next_timeout: Option<Monotonic>,
@@ -54,6 +57,7 @@ impl QueueState {
             window: Window::load(unfinished),
             delayed: Delayed::load(loaded.delayed, budget.clone()),
             failed: Failed::load(loaded.failed, budget),
+            keys: None,
             changes: 0,
             began: 0,
             next_timeout: None,
@@ -136,9 +140,17 @@ impl QueueState {
         if self.delayed.is_full() { 0 } else { self.free_slots() }
     }
 
-    /// Returns the lowest offset that may be taken, if it can be read.
+    /// Returns how many delayed records may move into the window. Blocked records do not count, because they may be
+    /// waiting for one of these.
+    fn free_slots_for_due(&self) -> usize {
+        let unblocked = self.window.records() - self.window.blocked();
+        self.settings.window.saturating_sub(unblocked + self.delayed.unsaved())
+    }
+
+    /// Returns the lowest offset that may be taken or whose key has to be read, if it can be read.
     pub(super) fn first_available(&self, view: &View) -> Option<i64> {
-        let first = match self.window.first_available() {
+        let unknown = self.keys.as_ref().and_then(Keys::first_unknown);
+        let first = match self.window.first_available().into_iter().chain(unknown).min() {
             Some(first) => first,
             None if self.free_slots_for_new() > 0 => self.end?,
             None => return None,
@@ -152,9 +164,10 @@ impl QueueState {
         let Some(end) = self.end else { return };
         let dead_letters = self.failed.count_below(log_start.0);
         self.forget_failed(0, log_start.0 - 1);
-        let removed = self.window.remove(0, log_start.0 - 1, Span::is_available);
+        self.forget_keys_below(log_start.0);
+        let removed = self.window.remove(0, log_start.0 - 1, Span::is_pending);
         let in_window: usize = removed.iter().map(Span::records).sum();
-        let delayed = self.delayed.within(..log_start.0, self.free_slots());
+        let delayed = self.delayed.within(..log_start.0, self.free_slots_for_due());
         let never_handed_out = (log_start.0 - end).max(0).unsigned_abs();
         let lost = (in_window + delayed.len()) as u64 + never_handed_out + dead_letters;
         if lost == 0 {
@@ -162,16 +175,23 @@ impl QueueState {
         }
 
         let change = self.change();
+        for span in removed {
+            self.note_finished(span.first..=span.last);
+        }
         for offset in delayed {
             self.delayed.remove(offset, change);
+            self.note_finished(offset..=offset);
         }
         self.end = Some(end.max(log_start.0));
         self.count_dropped(DropReason::Retention, lost);
     }
 
     /// Runs the queue's timers: expires locks, moves delayed records that are due into the window, and takes back
-    /// records that wait for a dead letter if the group no longer has a dead-letter topic.
+    /// records that wait for a dead letter if the group no longer has a dead-letter topic. It also applies the order of
+    /// keys, so it has to run before each take.
     pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
+        self.follow_order_setting();
+
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
             let timed_out = self.window.remove_all(|span| span.lock_timeout().is_some_and(|until| until <= at.now));
             for span in timed_out {
@@ -182,8 +202,13 @@ impl QueueState {
 
         while let Some((not_before, offset)) = self.delayed.next()
             && not_before <= at.earliest().0
-            && self.free_slots() > 0
+            && self.free_slots_for_due() > 0
         {
+            if self.keys.as_ref().is_some_and(|keys| keys.holds_back(offset)) {
+                self.delayed.park(offset);
+                continue;
+            }
+
             let change = self.change();
             let attempts = self.delayed.remove(offset, change).expect("the next record is delayed").attempts;
             self.window.insert(Span { attempts, not_before: not_before.min(0), ..Span::new(offset, offset) });
@@ -195,13 +220,15 @@ impl QueueState {
                 self.window.insert(Span { state: SpanState::Available, ..span });
             }
         }
+
+        self.block_new_records(at);
     }
 
     /// Returns when [`Self::advance`] has something to do.
     pub(super) fn deadline(&self, at: &LeaderContext<'_>) -> Option<Monotonic> {
         let mut due = None;
         if let Some((not_before, _)) = self.delayed.next()
-            && self.free_slots() > 0
+            && self.free_slots_for_due() > 0
         {
             // The wall clock may be set meanwhile.
             let wait_ms = not_before.saturating_sub(at.earliest().0).clamp(1, 60_000).unsigned_abs();
@@ -241,6 +268,7 @@ impl QueueState {
     /// Delivers a finished record again, with all its attempts.
     pub(super) fn resend(&mut self, offset: i64) {
         self.delay(&Span::new(offset, offset), RESENT);
+        self.note_unfinished(offset..=offset);
     }
 
     /// Makes dead letters of records that were removed from the window.
@@ -252,6 +280,7 @@ impl QueueState {
             if why == DropReason::Rejected && !self.settings.may_drop {
                 return self.window.insert(Span { state: SpanState::Available, ..span });
             }
+            self.note_finished(span.first..=span.last);
             return self.keep_failed(&span, why, reason, wall);
         }
         self.window.insert(Span { state: SpanState::Dead(reason.into()), not_before: 0, ..span });
@@ -302,6 +331,7 @@ impl QueueState {
         for offset in offsets {
             let Some(span) = self.window.remove(*offset, *offset, Span::is_dead).pop() else { continue };
             self.change();
+            self.note_finished(span.first..=span.last);
             if are_dropped && let SpanState::Dead(reason) = &span.state {
                 self.keep_failed(&span, DropReason::DeadLetter, reason, wall);
             }

@@ -1,6 +1,6 @@
 //! The unfinished records of a queue that are not delayed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_protocol::ids::Monotonic;
@@ -16,8 +16,11 @@ pub(super) const RESENT: i64 = -1;
 #[derive(Default)]
 pub(super) struct Window {
     spans: BTreeMap<i64, Span>,
+    /// The first offset of each available span, so that a take need not walk over locked and blocked ones.
+    available_spans: BTreeSet<i64>,
     records: usize,
     available: usize,
+    blocked: usize,
     dead: usize,
 }
 
@@ -36,6 +39,8 @@ pub(super) struct Span {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum SpanState {
     Available,
+    /// Waiting for an earlier record with the same key, in a queue that keeps the order of keys.
+    Blocked,
     /// Locked by a holder, perhaps until some time.
     Locked(Holder, Option<Monotonic>),
     /// Given up for this reason. The dead letter is not written yet.
@@ -56,6 +61,15 @@ impl Span {
         self.state == SpanState::Available
     }
 
+    pub(super) fn is_blocked(&self) -> bool {
+        self.state == SpanState::Blocked
+    }
+
+    /// Whether the records have yet to be handed out, now or when it is their turn.
+    pub(super) fn is_pending(&self) -> bool {
+        self.is_available() || self.is_blocked()
+    }
+
     pub(super) fn is_dead(&self) -> bool {
         matches!(self.state, SpanState::Dead(_))
     }
@@ -68,7 +82,7 @@ impl Span {
     pub(super) fn lock_timeout(&self) -> Option<Monotonic> {
         match self.state {
             SpanState::Locked(_, until) => until,
-            SpanState::Available | SpanState::Dead(_) => None,
+            SpanState::Available | SpanState::Blocked | SpanState::Dead(_) => None,
         }
     }
 
@@ -91,8 +105,8 @@ impl Window {
         window
     }
 
-    /// Returns the ranges in the form in which the coordinator stores them. Locks are not stored, so locked records
-    /// appear as available.
+    /// Returns the ranges in the form in which the coordinator stores them. Locked and blocked records appear as
+    /// available.
     pub(super) fn save(&self) -> Vec<StoredRange> {
         let mut ranges: Vec<StoredRange> = Vec::new();
         for &Span { first, last, attempts, not_before, ref state } in self.spans.values() {
@@ -116,19 +130,28 @@ impl Window {
         self.records
     }
 
+    pub(super) fn blocked(&self) -> usize {
+        self.blocked
+    }
+
     pub(super) fn has_dead(&self) -> bool {
         self.dead > 0
     }
 
     pub(super) fn has_locks(&self) -> bool {
-        self.records > self.available + self.dead
+        self.records > self.available + self.blocked + self.dead
     }
 
     pub(super) fn first_available(&self) -> Option<i64> {
-        if self.available == 0 {
-            return None;
-        }
-        self.spans.values().find(|span| span.is_available()).map(|span| span.first)
+        self.available_spans.first().copied()
+    }
+
+    /// Returns the first available span that has any of these offsets.
+    pub(super) fn first_available_within(&self, first: i64, last: i64) -> Option<&Span> {
+        let before = self.available_spans.range(..first).next_back();
+        let starts = before.into_iter().chain(self.available_spans.range(first..));
+        let span = starts.map(|start| &self.spans[start]).find(|span| span.last >= first)?;
+        (span.first <= last).then_some(span)
     }
 
     /// Returns the spans that have any of these offsets.
@@ -150,12 +173,13 @@ impl Window {
         assert!(self.within(span.first, span.last).next().is_none(), "{span:?} is in the window already");
         self.records += span.records();
         self.available += if span.is_available() { span.records() } else { 0 };
+        self.blocked += if span.is_blocked() { span.records() } else { 0 };
         self.dead += if span.is_dead() { span.records() } else { 0 };
 
         let before = self.spans.range_mut(..span.first).next_back().map(|(_, before)| before);
         match before {
             Some(before) if span.continues(before) => before.last = span.last,
-            _ => drop(self.spans.insert(span.first, span)),
+            _ => self.put(span),
         }
     }
 
@@ -167,16 +191,18 @@ impl Window {
         let mut removed: Vec<Span> = self.within(first, last).filter(|span| is_wanted(span)).cloned().collect();
         for span in &mut removed {
             self.spans.remove(&span.first);
+            self.available_spans.remove(&span.first);
             if span.first < first {
-                self.spans.insert(span.first, Span { last: first - 1, ..span.clone() });
+                self.put(Span { last: first - 1, ..span.clone() });
                 span.first = first;
             }
             if span.last > last {
-                self.spans.insert(last + 1, Span { first: last + 1, ..span.clone() });
+                self.put(Span { first: last + 1, ..span.clone() });
                 span.last = last;
             }
             self.records -= span.records();
             self.available -= if span.is_available() { span.records() } else { 0 };
+            self.blocked -= if span.is_blocked() { span.records() } else { 0 };
             self.dead -= if span.is_dead() { span.records() } else { 0 };
         }
         removed
@@ -185,5 +211,13 @@ impl Window {
     /// Removes and returns all spans for which `is_wanted` returns true.
     pub(super) fn remove_all(&mut self, is_wanted: impl Fn(&Span) -> bool) -> Vec<Span> {
         self.remove(0, i64::MAX, is_wanted)
+    }
+
+    /// Stores a span whose records are already counted.
+    fn put(&mut self, span: Span) {
+        if span.is_available() {
+            self.available_spans.insert(span.first);
+        }
+        self.spans.insert(span.first, span);
     }
 }

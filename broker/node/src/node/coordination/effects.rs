@@ -149,6 +149,7 @@ fn deliver_effect(
         }
         PendingEffect::Effect(_, Effect::WriteDeadLetters(id, origin)) => queues.note_dead_letters(id, origin, outbox),
         PendingEffect::Effect(_, Effect::LogFullQueue(id)) => queues::log_full_queue(local, &id),
+        PendingEffect::Effect(_, Effect::LogStuckKey(id, offset)) => queues::log_stuck_key(local, &id, offset),
         PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
             queues.count_dropped(local, &id, reason, records, clock.now)
         }

@@ -16,7 +16,7 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{
     Action, DropReason, Fence, LogState, Origin, QueueId, QueueRequest, StoreAnswer, StoreRequest, StoreResult,
 };
-use highwater_protocol::ids::{LeaderEpoch, Monotonic};
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset};
 use parking_lot::Mutex;
 use prost::Message;
 use uuid::Uuid;
@@ -259,6 +259,17 @@ pub(super) fn log_full_queue(local: &LocalNode, id: &QueueId) {
         partition = id.partition,
         max_delayed = highwater_core::queue::MAX_DELAYED,
         "a queue hands out no new records until delayed ones are due; give delayed records more partitions, or a topic of their own, or give the node more memory"
+    );
+}
+
+pub(super) fn log_stuck_key(local: &LocalNode, id: &QueueId, offset: Offset) {
+    let topic = local.image().topic_by_id(id.topic_id).map(|topic| topic.name.clone());
+    tracing::warn!(
+        group = id.group,
+        topic,
+        partition = id.partition,
+        offset = offset.0,
+        "an ordered queue hands out no new records, because too many wait for the record at this offset; let a worker accept or reject it, or raise share.partition.max.record.locks"
     );
 }
 
