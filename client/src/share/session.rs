@@ -54,7 +54,7 @@ pub(super) struct ShareSession {
     locks: BTreeMap<(PartitionId, i64), Lock>,
     unsent: BTreeMap<PartitionId, Acknowledgements>,
     in_flight: Option<InFlightRequest>,
-    /// No fetch begins before this time.
+    /// No fetch without acknowledgements begins before this time.
     not_before: Instant,
     backoff: Backoff,
 }
@@ -177,7 +177,9 @@ impl ShareSession {
     /// would then fetch that partition too.
     pub(super) fn may_fetch(&self, wanted: &BTreeSet<PartitionId>, now: Instant) -> bool {
         let fits = !self.has_renewals() && self.unsent.keys().all(|partition| wanted.contains(partition));
-        fits && !self.is_busy() && !wanted.is_empty() && now >= self.not_before
+        // Acknowledgements need a request anyway, and in an ordered queue they free the next records.
+        let is_due = now >= self.not_before || !self.unsent.is_empty();
+        fits && !self.is_busy() && !wanted.is_empty() && is_due
     }
 
     pub(super) fn fetch(

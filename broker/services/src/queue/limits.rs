@@ -15,6 +15,8 @@ pub(super) const QUEUE_LOOKERS: usize = 4;
 pub const QUEUE_DECODE_BYTES: usize = 16 << 20;
 /// How many unknown partitions a share session remembers.
 pub(super) const SESSION_UNKNOWN_PARTITIONS: usize = 1000;
+/// The shortest time to which a share session cuts the wait of a fetch, while its member has records of an ordered queue.
+pub(super) const SESSION_SHORTEST_WAIT: Duration = Duration::from_millis(1);
 /// The size limit for a dead letter that has a copy of its record. It is larger than what a topic accepts by default,
 /// even after decompression.
 pub const LARGEST_LETTER_BYTES: usize = 100 << 20;

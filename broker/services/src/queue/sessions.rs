@@ -3,14 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use highwater_core::queue::{Holder, Origin};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::PartitionId;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
-use super::limits::SESSION_UNKNOWN_PARTITIONS;
+use super::limits::{SESSION_SHORTEST_WAIT, SESSION_UNKNOWN_PARTITIONS};
 use super::{Queue, Queues};
 
 /// All share sessions of a node, by group and member.
@@ -35,6 +37,10 @@ struct SessionState {
     partitions: BTreeSet<PartitionId>,
     /// The partitions in which the session may have locks.
     used: BTreeSet<PartitionId>,
+    /// The number of records of ordered queues that the member has got, and not acknowledged.
+    ordered_records: u64,
+    /// When the member last got such records.
+    ordered_at: Option<Instant>,
 }
 
 impl ShareSessions {
@@ -156,6 +162,32 @@ impl ShareSession {
             queue.release(self.holder);
         }
         !is_ended
+    }
+
+    /// Notes that the member gets this number of records of a queue that keeps the order of keys.
+    pub fn note_ordered_records(&self, records: u64) {
+        let mut state = self.state.lock();
+        state.ordered_records = state.ordered_records.saturating_add(records);
+        state.ordered_at = Some(Instant::now());
+    }
+
+    /// Notes that the member has acknowledged this number of records, not counting renewals.
+    pub fn note_acknowledged(&self, records: u64) {
+        let mut state = self.state.lock();
+        state.ordered_records = state.ordered_records.saturating_sub(records);
+    }
+
+    /// Returns how long a fetch may wait, if it asks for `max_wait`.
+    ///
+    /// A session has one request at a time. So a member that fetches while it works cannot acknowledge until the fetch
+    /// ends, and the next records of its keys wait for that. Such a fetch waits only half as long as the member has had
+    /// its newest records: quick work is acknowledged soon, and slow work costs few fetches.
+    pub fn limit_wait(&self, max_wait: Duration) -> Duration {
+        let state = self.state.lock();
+        match state.ordered_at {
+            Some(since) if state.ordered_records > 0 => (since.elapsed() / 2).max(SESSION_SHORTEST_WAIT).min(max_wait),
+            _ => max_wait,
+        }
     }
 
     /// Completes when the session has ended.

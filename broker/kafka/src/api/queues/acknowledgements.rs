@@ -87,12 +87,21 @@ impl Acknowledgements {
         for (partition, batches) in by_partition {
             let submitted = open(rights, &session.group, partition, Origin::Members).and_then(|queue| {
                 let settlements = settlements(&batches, may_renew)?;
+                session.note_acknowledged(ended_locks(&settlements));
                 Ok(queue.settle(session.holder, settlements))
             });
             let saved = async move { submitted?.await.map_err(for_share_consumer) };
             saves.insert(partition, saved.boxed());
         }
         Self(saves)
+    }
+
+    /// Waits until all acknowledgements are saved or have failed, and keeps their results.
+    pub(super) async fn wait(&mut self) {
+        for saved in self.0.values_mut() {
+            let result = saved.as_mut().await;
+            *saved = std::future::ready(result).boxed();
+        }
     }
 
     pub(super) async fn results(self) -> BTreeMap<PartitionId, Result<(), QueueError>> {
@@ -135,6 +144,13 @@ fn settlements(batches: &[AcknowledgedRange], may_renew: bool) -> Result<Vec<Set
         }
     }
     Ok(settlements)
+}
+
+/// Returns the number of records whose locks these settlements end.
+fn ended_locks(settlements: &[Settlement]) -> u64 {
+    let ending = settlements.iter().filter(|settlement| !matches!(settlement.verdict, Verdict::Renew(_)));
+    let records = ending.map(|settlement| settlement.last.abs_diff(settlement.first).saturating_add(1));
+    records.fold(0, u64::saturating_add)
 }
 
 fn verdict(number: i8, may_renew: bool) -> Result<Verdict, QueueError> {

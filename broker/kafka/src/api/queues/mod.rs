@@ -7,6 +7,8 @@ pub(super) mod share_acknowledge;
 pub(super) mod share_fetch;
 mod taking;
 
+use highwater_core::config::declared::group::SHARE_ORDER;
+use highwater_core::config::share::DeliveryOrder;
 use highwater_core::controller::image::{ResourceType, Topic};
 use highwater_core::controller::topics::is_internal;
 use highwater_core::queue::{MAX_GROUP_ID_BYTES, Origin, QueueError};
@@ -73,6 +75,12 @@ fn lock_ms(context: &RequestContext, group: &str) -> i32 {
     let cluster = context.server.node().cluster();
     let own = cluster.image.settings(ResourceType::Group, group);
     i32::try_from(cluster.group_config.share.for_group(own).lock_ms).unwrap_or(i32::MAX)
+}
+
+/// Whether a share group keeps the order of keys.
+fn keeps_key_order(context: &RequestContext, group: &str) -> bool {
+    let image = context.server.image();
+    SHARE_ORDER.get(image.settings(ResourceType::Group, group)) == DeliveryOrder::Key
 }
 
 fn invalid(message: impl Into<String>) -> QueueError {

@@ -21,7 +21,7 @@ use super::acknowledgements::{
     AcknowledgedRange, Acknowledgements, check_member, for_share_consumer, leader_for, session_error,
 };
 use super::taking::{Taking, Takings};
-use super::{error_fields, invalid, lock_ms};
+use super::{error_fields, invalid, keeps_key_order, lock_ms};
 use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
@@ -128,13 +128,23 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
 }
 
 async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fetch) -> ShareFetchResponse {
-    let Fetch { session, acknowledgements, added, partitions } = fetch;
+    let Fetch { session, mut acknowledgements, added, partitions } = fetch;
     let size = |number: i32| usize::try_from(number).unwrap_or(0);
     let mode = if request.share_acquire_mode == RECORD_LIMIT {
         Mode::Records
     } else {
         Mode::Batches(size(request.batch_size))
     };
+
+    let is_ordered = keeps_key_order(context, &session.group);
+    let mut min_bytes = size(request.min_bytes);
+    if is_ordered {
+        // The save frees the next records of these keys, and the response has to wait for it anyway.
+        acknowledgements.wait().await;
+        // Only new batches end the wait for bytes, so it would miss the records that a save frees.
+        min_bytes = 0;
+    }
+
     let taking = Taking {
         context,
         group: &session.group,
@@ -148,14 +158,19 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
             lock: LockTime::OfGroup,
             has_others: false,
         },
-        min_bytes: size(request.min_bytes),
-        max_wait: max_wait(request),
+        min_bytes,
+        max_wait: if is_ordered { session.limit_wait(max_wait(request)) } else { max_wait(request) },
         session: Some(&session),
     };
     let Takings { partitions: taken, throttle_time_ms, .. } = match taking.run().await {
         Ok(takings) => takings,
         Err(error) => return rejection(error),
     };
+    if is_ordered {
+        for locked in taken.iter().filter_map(|(_, result)| result.as_ref().ok()) {
+            session.note_ordered_records(locked.count() as u64);
+        }
+    }
 
     // librdkafka asks again at once, also after errors that will stay.
     if !taken.is_empty() && taken.iter().all(|(_, result)| is_lasting_error(result)) {
