@@ -16,6 +16,17 @@ use crate::pending_request::{Outcome, PendingRequest};
 
 /// One in this many records is due some seconds later, for a queue.
 const DELAYED_EVERY: i32 = 7;
+/// Number of keys in a partition whose records share keys.
+const SHARED_KEYS: i32 = 5;
+
+/// The keys that a producer gives its records.
+#[derive(Clone, Copy)]
+pub enum RecordKeys {
+    /// Each record has a key of its own, so compaction removes none.
+    Unique,
+    /// All producers of the partition use the same few keys.
+    Shared,
+}
 
 /// An idempotent producer with one record in flight.
 pub struct Producer {
@@ -39,9 +50,18 @@ impl Producer {
 
     /// Returns the request for its next record. Until there is a response, this is the same record again.
     pub fn request(&self, now_ms: i64) -> Request {
+        self.request_with_keys(now_ms, RecordKeys::Unique)
+    }
+
+    /// Like [`Self::request`], with a choice of keys.
+    pub fn request_with_keys(&self, now_ms: i64, keys: RecordKeys) -> Request {
         let value = self.value();
         let mut builder = BatchBuilder::new(Compression::None).producer(self.id, 0, self.sequence);
-        let mut record = Record::new(Some(value.as_str()), Some(value.as_str()), now_ms);
+        let key = match keys {
+            RecordKeys::Unique => value.clone(),
+            RecordKeys::Shared => (self.sequence % SHARED_KEYS).to_string(),
+        };
+        let mut record = Record::new(Some(key.as_str()), Some(value.as_str()), now_ms);
         if self.sequence % DELAYED_EVERY == 1 {
             let due = now_ms + i64::from(self.sequence % 8) * 1000;
             record.headers.push(Header { key: DELIVER_AT.into(), value: Some(due.to_string().into()) });

@@ -37,6 +37,9 @@ struct Arguments {
     /// Number of nodes. By default it depends on the seed.
     #[arg(long)]
     nodes: Option<i32>,
+    /// Give the records few keys, and let the queues keep their order.
+    #[arg(long, conflicts_with_all = ["sweep", "disk"])]
+    ordered: bool,
     /// Make each of these planted mistakes until a seed notices it: names with commas between them, `transactions`, `queues`, `tiering`, `mirrors` or `all`.
     #[cfg(feature = "planted")]
     #[arg(long)]
@@ -76,7 +79,7 @@ fn succeeds(arguments: &Arguments) -> bool {
         return failed <= seeds / DISK_DRAWS_PER_FAILURE;
     }
 
-    let run = Run { nodes, seconds };
+    let run = Run { nodes, seconds, is_ordered: arguments.ordered };
     #[cfg(feature = "planted")]
     if let Some(name) = arguments.planted.clone() {
         return highwater_simulator::hunt::Hunt { name, seed, most: seeds, times: arguments.times, run }.succeeds();

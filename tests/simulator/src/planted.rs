@@ -105,6 +105,7 @@ const OF_QUEUES: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::QueuesBeforeUpgrade), "queues::s21"),
     (Bug::Core(core::Bug::QueueDeliversEarly), "queues::s28"),
     (Bug::Core(core::Bug::FailedRecordsUnsaved), "queues::s29"),
+    (Bug::Core(core::Bug::KeyFreedBeforeSave), "queues::s30_a_key"),
 ];
 
 /// The same for the schema registry.

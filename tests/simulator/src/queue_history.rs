@@ -2,10 +2,14 @@
 //!
 //! A confirmation binds its own leader from the request on, and all later leaders at any time. An earlier leader that is cut
 //! off may still hand out the record.
+//!
+//! The order of keys (queue rule 12) has two checks. No record comes after a later one of its key, by the moments of their
+//! leaders. And no record comes before the previous one of its key was accepted, rejected or out of attempts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use highwater_core::queue::{DeadLetters, FailedRange, Generation, LockId, QueueId, Verdict};
 use highwater_protocol::ids::{LeaderEpoch, PartitionId};
 
@@ -25,6 +29,8 @@ pub struct Job {
     pub offset: i64,
     /// Its value. After a loss of records, the offset alone does not identify it.
     pub value: String,
+    /// Its key, if its queue has to keep the order of that key.
+    pub key: Option<Bytes>,
 }
 
 /// When a leader did something. All steps of a term come before those of the next one, whatever the time.
@@ -57,15 +63,23 @@ struct Fate {
     is_accepted: bool,
     is_rejected: bool,
     has_dead_letter: bool,
+    /// As in [`Job`].
+    key: Option<Bytes>,
+    /// The step from which on the queue may take the record for finished.
+    ended_at: Option<u64>,
 }
 
 /// The records of one generation of a queue, by offset and value.
 type Fates = BTreeMap<(i64, String), Fate>;
 
+/// The offset that each delivery of one key had, in one generation of a queue.
+type KeyDeliveries = BTreeMap<Moment, i64>;
+
 /// The records of all queues.
 #[derive(Default)]
 pub struct QueueHistory {
     fates: BTreeMap<(Arc<QueueId>, Generation), Fates>,
+    keys: BTreeMap<(Arc<QueueId>, Generation, Bytes), KeyDeliveries>,
     /// The generations that a confirmed reset or deletion has ended.
     replaced: BTreeSet<(Arc<QueueId>, Generation)>,
     /// Up to these steps, a partition may have lost what it promised.
@@ -88,15 +102,22 @@ impl QueueHistory {
     pub fn deliver(&mut self, job: &Job, latest_wall: i64) -> Result<(), Violation> {
         self.counts.delivered += 1;
         let moment = self.moment(job.lock.term);
-        self.fate(job).deliveries.push((moment, latest_wall));
-        self.check(job)
+        let fate = self.fate(job);
+        fate.deliveries.push((moment, latest_wall));
+        fate.key.clone_from(&job.key);
+        fate.note_end(moment.step);
+
+        self.check(job)?;
+        self.note_order(job, moment)
     }
 
     /// Notes that a worker has sent a verdict, which may take effect without a confirmation.
     pub fn send(&mut self, job: &Job, verdict: &Verdict) {
+        let step = self.steps;
         let fate = self.fate(job);
         fate.is_accepted |= *verdict == Verdict::Done;
         fate.is_rejected |= matches!(verdict, Verdict::Reject(_));
+        fate.note_end(step);
     }
 
     /// Notes the confirmation of a verdict that arrived at this moment, when the leader's clock showed `wall`.
@@ -159,6 +180,7 @@ impl QueueHistory {
         if self.replaced.contains(&key) && !self.is_recovered {
             return Err(Violation(format!("{queue:?}: {generation:?} is back after a reset")));
         }
+        let mut previous_of_key: BTreeMap<&Bytes, &Fate> = BTreeMap::new();
         for record in records {
             let fate = self.fates.get(&key).and_then(|fates| fates.get(&record));
             let is_kept = failed.iter().any(|range| (range.first..=range.last).contains(&record.0));
@@ -168,8 +190,46 @@ impl QueueHistory {
             if !is_kept && !fate.is_some_and(|fate| fate.is_accepted || fate.has_dead_letter) {
                 return Err(Violation(format!("lost: {queue:?} no longer hands out {record:?}, which has {fate:?}")));
             }
+
+            if let Some(fate) = fate
+                && let Some(record_key) = &fate.key
+                && let Some(previous) = previous_of_key.insert(record_key, fate)
+                && self.overtakes(queue, fate, previous)
+            {
+                return Err(Violation(format!("out of order: {queue:?} gave {record:?} {fate:?} before {previous:?}")));
+            }
         }
         Ok(())
+    }
+
+    /// Whether a record was handed out before the previous record of its key had ended.
+    fn overtakes(&self, queue: &QueueId, fate: &Fate, previous: &Fate) -> bool {
+        let forgotten = self.forgotten_steps(queue);
+        let first = fate.deliveries.iter().map(|(moment, _)| moment.step).find(|step| *step > forgotten);
+        !self.is_recovered && first.is_some_and(|first| previous.ended_at.is_none_or(|ended_at| first <= ended_at))
+    }
+
+    /// Notes a delivery, and checks that the offsets of its key never go back.
+    fn note_order(&mut self, job: &Job, moment: Moment) -> Result<(), Violation> {
+        let Some(key) = job.key.clone() else { return Ok(()) };
+        let forgotten = self.forgotten_steps(&job.queue);
+        let deliveries = self.keys.entry((Arc::clone(&job.queue), job.lock.generation, key)).or_default();
+
+        let before = deliveries.range(..moment).rfind(|(other, _)| other.step > forgotten);
+        let after = deliveries.range(moment..).find(|(other, _)| other.step > forgotten);
+        let goes_back = before.is_some_and(|(_, offset)| *offset > job.offset)
+            || after.is_some_and(|(_, offset)| *offset < job.offset);
+        if goes_back && !self.is_recovered {
+            return Err(Violation(format!("out of order: {job:?} comes between {before:?} and {after:?}")));
+        }
+
+        deliveries.insert(moment, job.offset);
+        Ok(())
+    }
+
+    /// Returns the step up to which the partition of a queue may have lost what it promised.
+    fn forgotten_steps(&self, queue: &QueueId) -> u64 {
+        self.forgotten.get(&(queue.topic_id, queue.partition)).copied().unwrap_or(0)
     }
 
     fn fate(&mut self, job: &Job) -> &mut Fate {
@@ -182,7 +242,7 @@ impl QueueHistory {
         if self.is_recovered {
             return Ok(());
         }
-        let forgotten = self.forgotten.get(&(job.queue.topic_id, job.queue.partition)).copied().unwrap_or(0);
+        let forgotten = self.forgotten_steps(&job.queue);
         let fate = self.fate(job);
         for (since, due) in fate.promises.iter().filter(|(since, _)| since.step > forgotten) {
             for (_, wall) in fate.deliveries.iter().filter(|(moment, _)| moment > since) {
@@ -200,6 +260,13 @@ impl QueueHistory {
 impl Fate {
     fn may_be_dead(&self) -> bool {
         self.is_rejected || self.deliveries.len() >= ATTEMPTS
+    }
+
+    /// Remembers this step if it is the first at which the record may be finished.
+    fn note_end(&mut self, step: u64) {
+        if self.is_accepted || self.may_be_dead() {
+            self.ended_at.get_or_insert(step);
+        }
     }
 }
 

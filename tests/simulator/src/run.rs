@@ -13,6 +13,8 @@ pub struct Run {
     pub nodes: Option<i32>,
     /// Simulated seconds.
     pub seconds: u64,
+    /// Whether the queues keep the order of keys.
+    pub is_ordered: bool,
 }
 
 impl Run {
@@ -20,9 +22,15 @@ impl Run {
     pub fn of(self, seed: u64) -> Report {
         // Every third cluster has a spare node, so that partitions can move.
         let nodes = self.nodes.unwrap_or(if seed % 3 == 2 { 4 } else { 3 });
-        let run = || match TieringPlan::of(seed) {
-            Some(plan) => World::new(seed, nodes).with_bucket(plan).run(self.seconds),
-            None => World::new(seed, nodes).run(self.seconds),
+        let run = || {
+            let mut world = World::new(seed, nodes);
+            if let Some(plan) = TieringPlan::of(seed) {
+                world = world.with_bucket(plan);
+            }
+            if self.is_ordered {
+                world = world.with_ordered_queues();
+            }
+            world.run(self.seconds)
         };
         catch_panic(run).unwrap_or_else(|violation| Report { violation: Some(violation), ..Report::default() })
     }

@@ -13,9 +13,8 @@ use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::workers::missing_settings;
 use super::{Event, ProcessEvent, SECOND, World};
-use crate::client::{Producer, batches, values};
+use crate::client::{Producer, RecordKeys, batches, values};
 use crate::committer::Committer;
 use crate::host::Effects;
 use crate::ledger::Violation;
@@ -95,7 +94,9 @@ impl World {
             let (topic, partition) = producer.place;
             let Some(host) = self.leader((topic, partition)) else { continue };
             let sent_at = self.hosts[host].clock(self.now_us).wall;
-            let request = self.producers[number].request(sent_at.0);
+            let shares_keys = self.has_ordered_queues && self.topics.first() == Some(&topic);
+            let keys = if shares_keys { RecordKeys::Shared } else { RecordKeys::Unique };
+            let request = self.producers[number].request_with_keys(sent_at.0, keys);
             let pending = self.ask(host, Late::Read, move |node, clock, effects| {
                 // The clock was set back meanwhile, so the node might rightly reject the timestamp. The request is lost instead.
                 if clock.wall < sent_at {
@@ -211,7 +212,7 @@ impl World {
         let users = image.topics().filter(|topic| !is_internal(&topic.name));
         let known: Vec<_> = users.map(|topic| topic.id).collect();
         let wants_groups = image.topic(OFFSETS_TOPIC).is_none();
-        let settings = missing_settings(&image).filter(|_| !self.is_scheduled);
+        let settings = self.missing_settings(&image).filter(|_| !self.is_scheduled);
         if !known.is_empty() && !wants_groups && settings.is_none() && image.topic(TRANSACTIONS_TOPIC).is_some() {
             self.topics = known;
             self.note_page_cache();

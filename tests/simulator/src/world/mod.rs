@@ -203,6 +203,8 @@ pub struct World {
     committed_readers: BTreeMap<PartitionId, Offset>,
     history: History,
     workers: workers::Workers,
+    /// The groups of the random workers keep the order of keys, and the records of the first topic have few keys.
+    has_ordered_queues: bool,
     queue_history: QueueHistory,
     /// The latest time that the wall clock of a node has shown.
     latest_wall: i64,
@@ -318,6 +320,7 @@ impl World {
             committed_readers: BTreeMap::new(),
             history: History::default(),
             workers: workers::Workers::default(),
+            has_ordered_queues: false,
             queue_history: QueueHistory::default(),
             latest_wall: 0,
             readers: BTreeMap::new(),

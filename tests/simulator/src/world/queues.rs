@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::{FutureExt, TryFutureExt};
+use highwater_core::config::declared::group::SHARE_ORDER;
+use highwater_core::config::share::DeliveryOrder;
 use highwater_core::controller::image::ResourceType;
 use highwater_core::group::{self, ReportedQueue};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
@@ -42,6 +44,8 @@ pub(super) struct Unlocked {
     pub(super) host: usize,
     read: Read,
     reads_committed: bool,
+    /// Whether the queue has to keep the order of the records' keys.
+    is_ordered: bool,
     records: BTreeMap<i64, Record>,
 }
 
@@ -163,12 +167,17 @@ impl World {
         let all = all.flat_map(|batch| records(&batch, usize::MAX).into_iter().flatten().flatten());
         let records = all.map(|record| (record.offset, record)).collect();
         let reads_committed = wanted.reads_committed;
-        Ok(Peeked::Records(Box::new(Unlocked { queue: Arc::clone(queue), host, read, reads_committed, records })))
+
+        let order = SHARE_ORDER.get(node.image().settings(ResourceType::Group, &queue.group));
+        // After compaction, a new leader may have an earlier record of a key that the old one no longer had.
+        let is_ordered = order == DeliveryOrder::Key && !config.cleanup_policy.compact;
+        let unlocked = Unlocked { queue: Arc::clone(queue), host, read, reads_committed, is_ordered, records };
+        Ok(Peeked::Records(Box::new(unlocked)))
     }
 
     /// Locks records that were read, and checks them. Returns `None` if the queue is no longer available.
     pub(super) fn lock(&mut self, unlocked: Unlocked, limits: Limits) -> Result<Option<Vec<Job>>, Violation> {
-        let Unlocked { queue, host, read, reads_committed, records } = unlocked;
+        let Unlocked { queue, host, read, reads_committed, is_ordered, records } = unlocked;
         self.connections += 1;
         let lock = Action::Lock(Holder(self.connections), limits, read);
         let Some(QueueReply::Locked(locked)) = self.tell_queue(host, &queue, lock) else { return Ok(None) };
@@ -182,7 +191,10 @@ impl World {
             let record =
                 record.ok_or_else(|| Violation(format!("{queue:?} locks offset {offset}, which has no record")))?;
             let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default()).into_owned();
-            let job = Job { queue: Arc::clone(&queue), lock: locked.lock, offset, value };
+            // Below that offset, one replica may have a record that another one has lost with the bucket.
+            let has_order = is_ordered && offset >= self.given_up(place).0;
+            let key = if has_order { record.key.clone() } else { None };
+            let job = Job { queue: Arc::clone(&queue), lock: locked.lock, offset, value, key };
             let due = deliver_at(&record.headers).ok().flatten().filter(|_| self.topics.first() == Some(&place.0));
             if let Some(due) = due.filter(|due| *due > self.latest_wall) {
                 return Err(Violation(format!("early: {job:?} is due at {due}, and it is {}", self.latest_wall)));

@@ -55,12 +55,23 @@ enum Worker {
     Settles(Settling),
 }
 
-/// Returns the request that gives the groups their settings, unless the image has them.
-pub(super) fn missing_settings(image: &Image) -> Option<Request> {
-    image.settings(ResourceType::Group, CAREFUL).is_empty().then(|| configure(&GROUPS))
-}
-
 impl World {
+    /// Lets the groups of the random workers keep the order of keys. Call it before the nodes start.
+    pub fn with_ordered_queues(mut self) -> Self {
+        self.has_ordered_queues = true;
+        self
+    }
+
+    /// Returns the request that gives the groups their settings, unless the image has them.
+    pub(super) fn missing_settings(&self, image: &Image) -> Option<Request> {
+        if !image.settings(ResourceType::Group, CAREFUL).is_empty() {
+            return None;
+        }
+        let order: &[(&str, &str)] = if self.has_ordered_queues { &[("share.order", "key")] } else { &[] };
+        let groups = GROUPS.map(|(group, settings)| (group, [settings, order].concat()));
+        Some(configure(&groups.each_ref().map(|(group, settings)| (*group, settings.as_slice()))))
+    }
+
     /// Lets each worker take a step, or only one if there are no random faults.
     pub(super) fn work(&mut self) -> Result<(), Violation> {
         // A story is about something else, and runs many times.
@@ -109,7 +120,7 @@ impl World {
     fn ask_for_records(&mut self, queue: &Arc<QueueId>) -> Result<Option<Worker>, Violation> {
         let leader = self.leader(place_of(queue));
         let has_settings =
-            |host: &usize| self.hosts[*host].node().is_some_and(|node| missing_settings(&node.image()).is_none());
+            |host: &usize| self.hosts[*host].node().is_some_and(|node| self.missing_settings(&node.image()).is_none());
         let Some(host) = leader.filter(has_settings) else { return Ok(None) };
         self.write_dead_letters(host, queue)?;
 

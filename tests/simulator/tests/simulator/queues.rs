@@ -17,8 +17,10 @@ use highwater_protocol::records::record::{Header, Record};
 use highwater_simulator::ledger::Violation;
 use highwater_simulator::planted::Bug;
 use highwater_simulator::queue_history::Job;
+use highwater_simulator::run::Run;
 use highwater_simulator::session::{Call, Protocol, Session};
 use highwater_simulator::world::{MOMENT_MS, Settling, Traffic, World, queue_of};
+use test_size::scaled;
 use uuid::Uuid;
 
 use crate::schedule::{Verdict, check_run, ensure, replace_leader, restart};
@@ -474,4 +476,55 @@ fn s29_failed_records_outlast_their_leader_and_their_coordinator() {
         world.lead(world.coordinator_of_group(GROUP), LEADER)?;
         world.settle_queue(queue)
     });
+}
+
+/// Turns the order of keys on, and writes two records with one key. Returns the first, which is all that a worker gets.
+fn take_first_of_key(world: &mut World, queue: &Arc<QueueId>, x: PartitionId) -> Result<Vec<Job>, Violation> {
+    world.configure_group(GROUP, &[("share.order", "key")])?;
+    world.live(MOMENT_MS)?;
+    world.produce(x, ["first", "second"].into_iter().map(|value| Record::new(Some("key"), Some(value), 0)))?;
+
+    let jobs = world.take(queue, 2)?;
+    ensure(jobs.len() == 1, &format!("a worker gets {jobs:?}"))?;
+    Ok(jobs)
+}
+
+/// The save of an acknowledgement is lost with its leader. If the next record of the key were out by then, the new leader
+/// would hand out the earlier one after it.
+#[test]
+fn s30_a_key_passes_on_only_after_the_save() {
+    check(&[(Core::KeyFreedBeforeSave, "out of order")], |world, queue, x| {
+        let first = take_first_of_key(world, queue, x)?;
+        world.hold(Traffic::Saves);
+        send_accept(world, first);
+        world.take_held(Traffic::Saves)?;
+        world.take(queue, 1)?;
+        kill_leader(world, x)?;
+        ends_with(world, queue, "first second")
+    });
+}
+
+/// A rejected record would come again if its group lost the dead-letter topic before the letter is written.
+#[test]
+fn s30_a_record_keeps_its_key_until_its_dead_letter_is_written() {
+    check(&[], |world, queue, x| {
+        world.configure_group(GROUP, &[("errors.deadletterqueue.topic.name", "dlq.workers")])?;
+        let first = take_first_of_key(world, queue, x)?;
+        ensure(world.settle_all(LEADER, first, &queue::Verdict::Reject("bad".to_owned()))?, "it is not confirmed")?;
+        ensure(world.take(queue, 1)?.is_empty(), "the key passes on before the letter is written")?;
+
+        kill_leader(world, x)?;
+        ensure(world.take(queue, 1)?.is_empty(), "the key passes on with a new leader")?;
+        ends_with(world, queue, "second")
+    });
+}
+
+/// Random workers take records with few keys, under all kinds of faults.
+#[test]
+fn keys_stay_in_order_under_random_faults() {
+    for seed in 1..=scaled(1, 12) {
+        let report = Run { nodes: None, seconds: 120, is_ordered: true }.of(seed);
+        assert_eq!(report.violation, None, "seed {seed}");
+        assert!(report.queues.settled > 0, "seed {seed}");
+    }
 }

@@ -119,6 +119,6 @@ fn a_backup_loses_trimmed_records_although_all_nodes_keep_restarting() {
 /// their deletion. Its first sweep failed, so those waits went on, and a piece was deleted before a manifest that named it.
 #[test]
 fn a_piece_that_a_new_leader_names_again_waits_again() {
-    let report = Run { nodes: None, seconds: 90 }.of(1_799_458_888);
+    let report = Run { nodes: None, seconds: 90, is_ordered: false }.of(1_799_458_888);
     assert_eq!(report.violation, None);
 }
