@@ -361,3 +361,14 @@ fn a_wrong_kind_of_group_and_an_early_option_get_advice() {
     assert!(broker.fails(ERROR, &["consume", "jobs", "--group", "g", "-e"]).contains("--share"));
     assert!(broker.fails(USAGE, &["-b", "localhost", "topic", "list"]).contains("after the command"));
 }
+
+#[test]
+fn an_ordered_group_prints_a_record_only_after_the_earlier_ones_of_its_key_are_accepted() {
+    let broker = TestNode::start(&[("offsets.topic.num.partitions", "1")]);
+    let records = [("a", "1"), ("a", "2"), ("b", "3"), ("a", "4"), ("b", "5")];
+    let lines = records.map(|(key, value)| format!("{}\n", json!({ "key": key, "value": value })));
+    broker.ok(&["produce", "jobs", "--create", "--input", "json"], lines.concat());
+    broker.ok(&["group", "alter", "workers", "--set", "share.order=key"], "");
+
+    assert_eq!(work(&broker, "workers", &["-e"]), "13254");
+}

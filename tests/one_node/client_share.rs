@@ -1,6 +1,8 @@
 //! The client's share consumer, on a real broker.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use highwater_client::admin::{ConfigChange, NewTopic};
@@ -45,6 +47,17 @@ impl SharedTopic {
         }
         producer.flush().await;
         Self { _node: node, client }
+    }
+
+    /// The group keeps the order of keys, and the topic has one batch with a record for each of these keys.
+    async fn ordered(keys: &[&'static str]) -> Self {
+        let fixture = Self::new(0, &[("share.order", "key")]).await;
+        let producer = fixture.client.producer().linger(DEADLINE).build();
+        for key in keys {
+            drop(producer.enqueue(Record::new(TOPIC).key(*key)).await.expect("there is room"));
+        }
+        producer.flush().await;
+        fixture
     }
 
     async fn consumer(&self) -> ShareConsumer {
@@ -215,4 +228,62 @@ async fn offsets_are_reset_and_deleted_only_without_members() {
     admin.alter_group_offsets("readers", &start).await.expect("commits");
     let refused = fixture.client.share_consumer("readers").topic(TOPIC).build().await.expect_err("another type");
     assert_eq!(refused.code(), Some(ErrorCode::GroupIdNotFound));
+}
+
+#[tokio::test]
+async fn consumers_of_whole_batches_share_the_keys_of_an_ordered_queue() {
+    let fixture = SharedTopic::ordered(&["a", "a", "b", "c"]).await;
+    let builder = fixture.client.share_consumer(GROUP).topic(TOPIC).acquire_mode(AcquireMode::BatchOptimized);
+    let mut first = builder.clone().build().await.expect("joins");
+    let mut second = builder.build().await.expect("joins");
+    let records = take(&mut first, 1).await;
+    assert_eq!(offsets(&records), [0].into());
+    assert_eq!(offsets(&take(&mut second, 2).await), [2, 3].into());
+
+    // The fetch that carries the acknowledgement gets the record that it frees.
+    first.accept(&records[0]);
+    assert_eq!(deliveries(&take(&mut first, 1).await), [(1, 1)]);
+}
+
+/// A session has one request at a time. If the fetch waited in full, the acknowledgement that it waits for could not be sent.
+#[tokio::test]
+async fn a_fetch_ahead_does_not_hold_up_the_acknowledgement_of_an_ordered_record() {
+    let fixture = SharedTopic::ordered(&["a", "a"]).await;
+    let long_wait = 4 * DEADLINE;
+    let builder = fixture.client.share_consumer(GROUP).topic(TOPIC);
+    let builder = builder.set("fetch.max.wait.ms", &long_wait.as_millis().to_string()).expect("is valid");
+    let mut consumer = builder.build().await.expect("joins");
+    let records = take(&mut consumer, 1).await;
+    assert!(tokio::time::timeout(WAIT, consumer.poll(1, long_wait)).await.is_err(), "the key is busy");
+
+    consumer.accept(&records[0]);
+    let next = tokio::time::timeout(DEADLINE, consumer.poll(1, long_wait)).await.expect("the fetch ends early");
+    assert_eq!(deliveries(&next.expect("polls")), [(1, 1)]);
+}
+
+#[tokio::test]
+async fn a_worker_runs_the_records_of_a_key_in_order_also_after_a_failure() {
+    let fixture = SharedTopic::ordered(&["a", "a", "a", "b"]).await;
+    let (calls, mut called) = tokio::sync::mpsc::unbounded_channel();
+    let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+    let has_failed = Arc::new(AtomicBool::new(false));
+    let builder = fixture.client.share_consumer(GROUP).topic(TOPIC);
+    let worker = tokio::spawn(builder.work(4, stopped, move |record| async move {
+        calls.send(record.offset)?;
+        if record.offset == 0 && !has_failed.swap(true, Ordering::Relaxed) {
+            return Err(std::io::Error::other("the first attempt fails").into());
+        }
+        Ok(())
+    }));
+
+    let mut offsets = Vec::new();
+    for _ in 0..5 {
+        offsets.push(tokio::time::timeout(DEADLINE, called.recv()).await.expect("a call").expect("the worker runs"));
+    }
+    offsets.retain(|offset| *offset != 3);
+    assert_eq!(offsets, [0, 0, 1, 2]);
+
+    drop(stop);
+    worker.await.expect("does not panic").expect("stops");
+    assert_eq!(fixture.lag().await, Some(0));
 }

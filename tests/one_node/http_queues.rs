@@ -319,3 +319,27 @@ fn workers_on_many_partitions_share_one_wait_and_miss_no_record() {
     http.post(WRITE, r#"{"key":"b","partition":39}"#).json(200);
     assert_eq!(summary(&records(first.answer().json(200))), "b1");
 }
+
+#[test]
+fn an_ordered_queue_hands_out_one_record_of_each_key_at_a_time() {
+    let node = start(&[]);
+    calls::set_group_config(&mut node.connect(), "billing", "share.order", "key").expect("answers").expect("sets");
+    let http = node.caller();
+    http.post(WRITE, r#"[{"key":"a"},{"key":"a"},{"key":"b"},{"key":"a"}]"#).json(200);
+    let first = receive(&http, WAITING);
+    assert_eq!(summary(&first), "a1 b1");
+
+    // A retry keeps the key's turn.
+    http.post(SETTLE, &json!({ "retry": [first[0]["receipt"]] }).to_string()).json(200);
+    let again = receive(&http, WAITING);
+    assert_eq!((summary(&again), &again[0]["offset"]), ("a2".to_owned(), &json!("0")));
+
+    // The acknowledgement wakes a worker that waits.
+    let waiting = begin_waiting(&http);
+    http.post(SETTLE, &json!({ "done": [again[0]["receipt"]] }).to_string()).json(200);
+    let second = records(waiting.answer().json(200));
+    assert_eq!((summary(&second), &second[0]["offset"]), ("a1".to_owned(), &json!("1")));
+
+    http.post(SETTLE, &json!({ "reject": [second[0]["receipt"]] }).to_string()).json(200);
+    assert_eq!(receive(&http, WAITING)[0]["offset"], "3");
+}
