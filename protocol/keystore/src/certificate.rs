@@ -1,5 +1,7 @@
 //! Reads the fields of a certificate.
 
+use std::time::Duration;
+
 use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_cert::Version;
 use x509_cert::certificate::{CertificateInner, Raw};
@@ -22,6 +24,12 @@ const FORGEABLE: [(ObjectIdentifier, &str); 5] = [
 /// Returns when a certificate expires.
 pub fn expiry(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
     Certificate::read(certificate).map(|certificate| certificate.validity().1)
+}
+
+/// Returns the time from the start of a certificate's validity to its end.
+pub fn validity_period(certificate: &CertificateDer<'_>) -> Option<Duration> {
+    let (first, last) = Certificate::read(certificate)?.validity();
+    Some(Duration::from_secs(last.as_secs().saturating_sub(first.as_secs())))
 }
 
 /// Returns the subject name of a certificate. The rest of the certificate need not be valid.

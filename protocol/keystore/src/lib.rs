@@ -21,7 +21,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::certificate::Certificate;
-pub use crate::certificate::{expiry, owner};
+pub use crate::certificate::{expiry, owner, validity_period};
 use crate::encryption::decrypt_key;
 use crate::error::DecryptError;
 use crate::pkcs12::Pkcs12;

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use highwater_common::units;
 use highwater_keystore::Trust;
 use highwater_services::tls::certificate::crypto_provider;
 use highwater_services::tls::verifier::{CertificateVerifier, explain};
@@ -21,9 +22,11 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
 use self::renewal::Renewal;
 
-/// The validity period of generated certificates. It is long because an expired certificate stops a cluster, and a
-/// short period gains little for a key that never leaves its node.
+/// The lifetime of a CA, and the default and maximum for the certificates that it signs. It is long because an expired
+/// certificate stops a cluster, and a short period gains little for a key that never leaves its node.
 const LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
+/// The minimum for `--lifetime`.
+const SHORTEST_LIFETIME: Duration = Duration::from_secs(60 * 60);
 /// How far a certificate's start of validity is backdated, because the clocks of other hosts may be behind.
 const CLOCK_SKEW: Duration = Duration::from_secs(24 * 60 * 60);
 const CA_NAME: &str = "Highwater CA";
@@ -50,6 +53,18 @@ pub struct CertificatesArguments {
     /// Create a client certificate for this name. May be used several times.
     #[arg(long, value_name = "NAME")]
     client: Vec<String>,
+    /// Let new and renewed certificates expire after this long, from 1h to 3650d. By default, a new one lasts 3650d,
+    /// and a renewed one as long as the one that it replaces.
+    #[arg(long, value_name = "DURATION", value_parser = lifetime, conflicts_with_all = ["new_ca", "drop_old_ca"])]
+    lifetime: Option<Duration>,
+}
+
+fn lifetime(text: &str) -> Result<Duration, String> {
+    let lifetime = units::span(text)?;
+    if !(SHORTEST_LIFETIME..=LIFETIME).contains(&lifetime) {
+        return Err("choose 1h to 3650d".to_owned());
+    }
+    Ok(lifetime)
 }
 
 /// Parses an item of a list, which may have a space before it.
@@ -86,6 +101,14 @@ enum Purpose {
     Client,
 }
 
+/// What the certificate of a node or a client says.
+struct Leaf<'a> {
+    name: &'a str,
+    hosts: Vec<String>,
+    purpose: Purpose,
+    lifetime: Duration,
+}
+
 /// The CA that signs certificates, and the CA certificates that are trusted. Two are trusted while a new CA replaces
 /// the old one.
 struct Authority {
@@ -101,7 +124,7 @@ pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
     }
 
     let dir = &arguments.dir;
-    arguments.renewal.run(dir, &arguments.host)?;
+    arguments.renewal.run(dir, &arguments.host, arguments.lifetime)?;
     std::fs::create_dir_all(dir).map_err(|source| CertificatesError::File { path: dir.clone(), source })?;
     if arguments.nodes.is_empty() && arguments.client.is_empty() {
         return Ok(());
@@ -111,6 +134,7 @@ pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
         println!("kept {}", ca.display());
     }
     let authority = Authority::open(dir)?;
+    let lifetime = arguments.lifetime.unwrap_or(LIFETIME);
     for node in &arguments.nodes {
         let hosts = std::iter::once(node.as_str()).chain(LOCAL).chain(arguments.host.iter().map(String::as_str));
         let mut names: Vec<String> = Vec::new();
@@ -119,7 +143,7 @@ pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
                 names.push(host.to_owned());
             }
         }
-        authority.create(&dir.join(node), node, names, Purpose::Node)?;
+        authority.create(&dir.join(node), Leaf { name: node, hosts: names, purpose: Purpose::Node, lifetime })?;
     }
     for client in &arguments.client {
         let own = dir.join(client);
@@ -129,7 +153,7 @@ pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
                 own.display()
             )));
         }
-        authority.create(&own, client, Vec::new(), Purpose::Client)?;
+        authority.create(&own, Leaf { name: client, hosts: Vec::new(), purpose: Purpose::Client, lifetime })?;
     }
     Ok(())
 }
@@ -214,7 +238,8 @@ impl Authority {
 
     /// Signs a certificate and verifies it as a client would.
     fn check(&self) -> Result<(), String> {
-        let params = leaf_params("localhost", vec!["localhost".to_owned()], Purpose::Node);
+        let hosts = vec!["localhost".to_owned()];
+        let params = leaf_params(Leaf { name: "localhost", hosts, purpose: Purpose::Node, lifetime: LIFETIME });
         let pair = generate_key().map_err(|error| error.to_string())?;
         let signed =
             params.and_then(|params| params.signed_by(&pair, &self.issuer)).map_err(|error| error.to_string())?;
@@ -229,7 +254,7 @@ impl Authority {
     }
 
     /// Creates a directory with `ca.crt`, `tls.crt` and `tls.key`.
-    fn create(&self, dir: &Path, name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<(), CertificatesError> {
+    fn create(&self, dir: &Path, leaf: Leaf<'_>) -> Result<(), CertificatesError> {
         let ca = dir.join("ca.crt");
         let certificate = dir.join("tls.crt");
         let key = dir.join("tls.key");
@@ -244,15 +269,15 @@ impl Authority {
             return Ok(());
         }
         std::fs::create_dir_all(dir).map_err(|source| CertificatesError::File { path: dir.to_owned(), source })?;
-        self.sign(dir, name, hosts, purpose)?;
+        self.sign(dir, leaf)?;
         println!("created {}", dir.display());
         Ok(())
     }
 
     /// Writes the files of a node or a client, with a new key.
-    fn sign(&self, dir: &Path, name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<(), CertificatesError> {
+    fn sign(&self, dir: &Path, leaf: Leaf<'_>) -> Result<(), CertificatesError> {
         let pair = generate_key()?;
-        let signed = leaf_params(name, hosts, purpose)?.signed_by(&pair, &self.issuer)?;
+        let signed = leaf_params(leaf)?.signed_by(&pair, &self.issuer)?;
         write(&dir.join("tls.key"), &pem("PRIVATE KEY", pair.serialized_der()), SECRET)?;
         write(&dir.join("tls.crt"), &pem("CERTIFICATE", signed.der()), PUBLIC)?;
         write(&dir.join("ca.crt"), &self.certificate, PUBLIC)
@@ -278,16 +303,16 @@ fn certificates_in(text: &str) -> Result<Vec<CertificateDer<'static>>, Certifica
 fn ca_params(pair: &KeyPair) -> Result<CertificateParams, rcgen::Error> {
     let id: String =
         CertificateParams::default().key_identifier(pair).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
-    let mut params = params(&format!("{CA_NAME} {id}"), Vec::new())?;
+    let mut params = params(&format!("{CA_NAME} {id}"), Vec::new(), LIFETIME)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     Ok(params)
 }
 
-fn leaf_params(name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<CertificateParams, rcgen::Error> {
-    let mut params = params(name, hosts)?;
+fn leaf_params(leaf: Leaf<'_>) -> Result<CertificateParams, rcgen::Error> {
+    let mut params = params(leaf.name, leaf.hosts, leaf.lifetime)?;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    params.extended_key_usages = match purpose {
+    params.extended_key_usages = match leaf.purpose {
         Purpose::Node => vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth],
         Purpose::Client => vec![ExtendedKeyUsagePurpose::ClientAuth],
     };
@@ -295,13 +320,13 @@ fn leaf_params(name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<Certi
     Ok(params)
 }
 
-fn params(name: &str, hosts: Vec<String>) -> Result<CertificateParams, rcgen::Error> {
+fn params(name: &str, hosts: Vec<String>, lifetime: Duration) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::new(hosts)?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     let now = SystemTime::now();
     params.not_before = (now - CLOCK_SKEW).into();
-    params.not_after = (now + LIFETIME).into();
+    params.not_after = (now + lifetime).into();
     Ok(params)
 }
 
@@ -328,4 +353,45 @@ fn write(path: &Path, text: &str, mode: u32) -> Result<(), CertificatesError> {
     let open = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(path);
     let written = open.and_then(|mut file| file.write_all(text.as_bytes()));
     written.map_err(|source| CertificatesError::File { path: path.to_owned(), source })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser, Debug)]
+    struct CommandLine {
+        #[command(flatten)]
+        arguments: CertificatesArguments,
+    }
+
+    #[test]
+    fn a_certificate_keeps_its_lifetime_when_it_is_renewed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let parse = |flags: &str| {
+            let path = dir.path().to_str().expect("text");
+            CommandLine::try_parse_from(["certificates", path].into_iter().chain(flags.split(' ')))
+        };
+        let days_left = |file: &str| {
+            let certificate = CertificateDer::from_pem_file(dir.path().join(file)).expect("a certificate");
+            let expiry = highwater_keystore::expiry(&certificate).expect("a time");
+            (expiry.as_secs() - UnixTime::now().as_secs()).div_ceil(24 * 60 * 60)
+        };
+
+        run(&parse("--nodes a").expect("parses").arguments).expect("creates the CA");
+        for (flags, days) in [
+            ("--client ann --lifetime 90d", [3650, 3650, 90]),
+            ("--renew", [3650, 3650, 90]),
+            ("--renew --lifetime 365d", [3650, 365, 365]),
+        ] {
+            run(&parse(flags).expect(flags).arguments).expect(flags);
+            assert_eq!(["ca.crt", "a/tls.crt", "ann/tls.crt"].map(days_left), days, "{flags}");
+        }
+
+        for flags in ["--renew --lifetime 59m", "--renew --lifetime 3651d", "--new-ca --lifetime 1d"] {
+            assert!(parse(flags).is_err(), "{flags}");
+        }
+    }
 }

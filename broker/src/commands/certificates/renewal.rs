@@ -2,11 +2,16 @@
 //! certificate in use is from a CA that all of them trust.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use highwater_keystore::validity_period;
 use rustls::pki_types::{CertificateDer, ServerName};
 use webpki::{EndEntityCert, Error, InvalidNameContext};
 
-use super::{Authority, CertificatesError, PUBLIC, Purpose, SECRET, certificates_in, create_ca, read, write};
+use super::{
+    Authority, CLOCK_SKEW, CertificatesError, LIFETIME, Leaf, PUBLIC, Purpose, SECRET, SHORTEST_LIFETIME,
+    certificates_in, create_ca, read, write,
+};
 
 /// The name of the file with the key of a new CA that does not sign certificates yet.
 const NEXT_KEY: &str = "next-ca.key";
@@ -28,7 +33,7 @@ pub(super) struct Renewal {
 
 impl Renewal {
     /// Runs the requested renewal step, and prints the next step.
-    pub(super) fn run(self, dir: &Path, hosts: &[String]) -> Result<(), CertificatesError> {
+    pub(super) fn run(self, dir: &Path, hosts: &[String], lifetime: Option<Duration>) -> Result<(), CertificatesError> {
         if (self.new_ca || self.renew || self.drop_old_ca) && !dir.join("ca.crt").exists() {
             return Err(CertificatesError::Ca(format!("{} has no CA: there is nothing to renew", dir.display())));
         }
@@ -40,7 +45,7 @@ impl Renewal {
             );
         }
         if self.renew {
-            renew(dir, hosts)?;
+            renew(dir, hosts, lifetime)?;
         }
         if self.drop_old_ca {
             drop_old_ca(dir)?;
@@ -61,7 +66,7 @@ fn add_ca(dir: &Path) -> Result<(), CertificatesError> {
     write(&next, &key, SECRET)
 }
 
-fn renew(dir: &Path, more_hosts: &[String]) -> Result<(), CertificatesError> {
+fn renew(dir: &Path, more_hosts: &[String], lifetime: Option<Duration>) -> Result<(), CertificatesError> {
     let next = dir.join(NEXT_KEY);
     let key = dir.join("ca.key");
     if next.exists() {
@@ -76,7 +81,8 @@ fn renew(dir: &Path, more_hosts: &[String]) -> Result<(), CertificatesError> {
         if purpose == Purpose::Node {
             hosts.extend(more_hosts.iter().filter(|host| !hosts.contains(host)).cloned().collect::<Vec<_>>());
         }
-        authority.sign(&directory, &name, hosts, purpose)?;
+        let lifetime = lifetime.unwrap_or_else(|| lifetime_of(&certificate));
+        authority.sign(&directory, Leaf { name: &name, hosts, purpose, lifetime })?;
         println!("renewed {}", directory.display());
     }
     let has_old_ca = certificates_in(&authority.certificate)?.len() > 1;
@@ -85,6 +91,12 @@ fn renew(dir: &Path, more_hosts: &[String]) -> Result<(), CertificatesError> {
         if has_old_ca { ", and when each has them, run this with --drop-old-ca" } else { "" }
     );
     Ok(())
+}
+
+/// Returns the lifetime with which a certificate was created, within the range of `--lifetime`.
+fn lifetime_of(certificate: &CertificateDer<'_>) -> Duration {
+    let Some(period) = validity_period(certificate) else { return LIFETIME };
+    period.saturating_sub(CLOCK_SKEW).clamp(SHORTEST_LIFETIME, LIFETIME)
 }
 
 fn drop_old_ca(dir: &Path) -> Result<(), CertificatesError> {
