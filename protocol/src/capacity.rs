@@ -7,6 +7,10 @@ pub const MAX_ACLS: usize = 200_000;
 pub const MAX_USERS: usize = 100_000;
 /// Most users in one ImportUsers request.
 pub const MAX_IMPORTED_USERS: usize = 1000;
+/// Most users who keep an old password beside their new one.
+pub const MAX_ROTATIONS: usize = 10_000;
+/// Longest time for which one request keeps an old password valid.
+pub const MAX_OVERLAP_DAYS: i64 = 90;
 /// Most members of all groups of users together.
 pub const MAX_GROUP_MEMBERS: usize = 100_000;
 /// Most members in one AlterUserGroups request.

@@ -1,4 +1,5 @@
-//! SCRAM credentials: their salts, in the form that Java's tool gives them, and the outcomes of an import.
+//! SCRAM credentials: their salts, in the form that Java's tool gives them, the outcomes of an import, and the
+//! steps of a rotation.
 
 /// Random bytes of a salt.
 pub const SALT_BYTES: usize = 17;
@@ -58,6 +59,30 @@ impl ImportOutcome {
             Self::Replaced => "replaced",
             Self::Kept => "kept",
         }
+    }
+}
+
+/// What a RotatePassword request does.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RotationStep {
+    /// Changes nothing. The response has the user's salts, and says whether the request has one of the two passwords of
+    /// a rotation.
+    Check = 0,
+    /// Sets the new password, and keeps the old one.
+    Start = 1,
+    /// Revokes the old password.
+    Finish = 2,
+}
+
+impl RotationStep {
+    /// Returns the step's number in a request.
+    pub fn number(self) -> i8 {
+        self as i8
+    }
+
+    /// Finds a step by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        [Self::Check, Self::Start, Self::Finish].into_iter().find(|step| step.number() == number)
     }
 }
 

@@ -24,6 +24,17 @@ message DescribeActivityResponse key=32022 response versions=0-0 flexible=0+
     count i64 0+
     throttled_ms i64 0+
     idle_ms i64 0+
+  rotations []ReportedRotation 0+ tag=0
+    user string 0+
+    started_ms i64 0+
+    ends_ms i64 0+
+    has_restarted bool 0+
+    clients []ReportedPasswordUse 0+
+      is_new bool 0+
+      client_id string 0+
+      address string 0+
+      connections i32 0+
+      last_login_ms i64 0+ default=-1
 struct ReportedName
   user string 0+
   client_id string 0+

@@ -16,7 +16,7 @@ use super::registry::stored::RegistryChange;
 use super::resource_type::ResourceType;
 use super::restore::stored::RestoreState;
 use super::security::stored::{
-    AclChange, CredentialChange, CredentialRemovedChange, MemberChange, QuotaChange, SecretChange,
+    AclChange, CredentialChange, CredentialRemovedChange, MemberChange, QuotaChange, RotationChange, SecretChange,
 };
 use super::subscriptions::stored::SubscriptionChange;
 
@@ -53,7 +53,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 38"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 38, 39, 40"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -147,6 +147,12 @@ pub(super) enum Kind {
     LoginEnded(Vec<u8>),
     #[prost(message, tag = "38")]
     LoginUpdated(LoginUpdate),
+    /// A new or changed password rotation. It follows the changes of the user's credentials, which remove it.
+    #[prost(message, tag = "39")]
+    Rotation(RotationChange),
+    /// Removes the old password of the user with this name.
+    #[prost(string, tag = "40")]
+    RotationEnded(String),
 }
 
 #[derive(Clone, PartialEq, Message)]

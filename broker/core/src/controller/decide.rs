@@ -235,3 +235,21 @@ impl Decide for requests::UpdateLogin {
         logins::update(at.image, self.0)
     }
 }
+
+impl Decide for requests::StartRotation {
+    fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
+        security::rotation_edits::start(at.image, &self.0, at.wall, at.earliest, at.free_bytes())
+    }
+}
+
+impl Decide for requests::FinishRotation {
+    fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
+        security::rotation_edits::finish(at.image, self.0)
+    }
+}
+
+impl Decide for requests::ExpireRotations {
+    fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
+        (security::rotation_edits::expire(at.image, at.earliest), ())
+    }
+}

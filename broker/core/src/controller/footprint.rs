@@ -49,7 +49,8 @@ impl Image {
 
     fn user_bytes(&self) -> usize {
         let mut bytes = 0;
-        for (name, credentials) in self.security.credentials.users() {
+        let old_passwords = self.security.rotations.iter().map(|(name, rotation)| (name, &rotation.old));
+        for (name, credentials) in self.security.credentials.users().chain(old_passwords) {
             bytes += USER_BYTES + name.len();
             bytes += credentials.values().map(|credential| credential.salt.len()).sum::<usize>();
         }

@@ -30,6 +30,7 @@ use super::operations::Operation;
 use super::registration::Registered;
 use super::reply::{Fenced, Reply};
 use super::security::credentials::CredentialEdit;
+use super::security::rotations::NewPassword;
 use super::security::state::ClusterSecret;
 use super::subscriptions::state::Subscription;
 use super::{mirrors, registry, restore};
@@ -274,6 +275,15 @@ declare_commands! {
 
     /// Take a step in the renewal of a login.
     38 => UpdateLogin(update: LoginUpdate) -> Result<(), Rejection>,
+
+    /// Give a user a new password, and keep the old one valid for a while.
+    39 => StartRotation(password: NewPassword) -> Result<(), Rejection>,
+
+    /// Revoke the old password of the user with this name.
+    40 => FinishRotation(user: String) -> Result<(), Rejection>,
+
+    /// Remove the old passwords that have expired.
+    41 => ExpireRotations -> (),
 }
 
 /// Returns a no-op command that every release understands. Like every command, it is answered only after a majority has

@@ -55,6 +55,10 @@ impl Request {
                 }
                 bytes
             }
+            Self::StartRotation(password) => {
+                let salt_bytes: usize = password.credentials.values().map(|credential| credential.salt.len()).sum();
+                ITEM_BYTES + result(password.user.len() + salt_bytes)
+            }
             Self::ImportUsers(request) => {
                 let mut bytes = 0;
                 for user in &request.users {

@@ -27,7 +27,7 @@ const LISTED: [(Layer, &str); 4] = [
     (
         Layer::Image,
         "broker image partition supported topic_summary registry::fold security::acls security::credentials \
-         security::quotas security::user_groups subscriptions::endpoint subscriptions::settings",
+         security::quotas security::rotations security::user_groups subscriptions::endpoint subscriptions::settings",
     ),
     (Layer::Requests, "decide deciding reply requests summary working_memory"),
 ];

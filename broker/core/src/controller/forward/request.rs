@@ -16,7 +16,8 @@ use crate::controller::logins::stored::{LoginUpdate, StoredLogin};
 use crate::controller::operations::Operation;
 use crate::controller::registry::Edit;
 use crate::controller::restore::Step;
-use crate::controller::security::credentials::{Credential, CredentialEdit};
+use crate::controller::security::credentials::{self, Credential, CredentialEdit};
+use crate::controller::security::rotations::NewPassword;
 use crate::controller::security::state::ClusterSecret;
 use crate::controller::security::stored::{CredentialChange, SecretChange};
 use crate::controller::subscriptions::state::Subscription;
@@ -74,6 +75,16 @@ struct ForwardedEdit {
     credential: Option<CredentialChange>,
     #[prost(bool, tag = "4")]
     only_if_new: bool,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct ForwardedPassword {
+    #[prost(string, tag = "1")]
+    user: String,
+    #[prost(message, repeated, tag = "2")]
+    keys: Vec<CredentialChange>,
+    #[prost(int64, tag = "3")]
+    overlap_ms: i64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -463,6 +474,39 @@ impl Forward for requests::UpdateLogin {
 
     fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
         Ok(Self(LoginUpdate::decode(payload)?))
+    }
+}
+
+impl Forward for requests::StartRotation {
+    fn encode(self) -> Vec<u8> {
+        let Self(password) = self;
+        let keys = credentials::to_stored(&password.credentials);
+        ForwardedPassword { user: password.user, keys, overlap_ms: password.overlap_ms }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let ForwardedPassword { user, keys, overlap_ms } = ForwardedPassword::decode(payload)?;
+        Ok(Self(NewPassword { user, credentials: credentials::from_stored(keys), overlap_ms }))
+    }
+}
+
+impl Forward for requests::FinishRotation {
+    fn encode(self) -> Vec<u8> {
+        self.0.into_bytes()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        String::from_utf8(payload.to_vec()).map(Self).map_err(|_| ForwardError::Unknown)
+    }
+}
+
+impl Forward for requests::ExpireRotations {
+    fn encode(self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn decode(_: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self)
     }
 }
 

@@ -21,7 +21,8 @@ use crate::controller::features::Supported;
 use crate::controller::image::{Listener, LogEnd, Partition, ReplicaId, SoleVoter};
 use crate::controller::operations::Operation;
 use crate::controller::registration::Registration;
-use crate::controller::security::credentials::{Credential, CredentialEdit};
+use crate::controller::security::credentials::{Credential, CredentialEdit, ScramMechanism};
+use crate::controller::security::rotations::NewPassword;
 use crate::controller::security::{ClusterSecret, SECRET_BYTES};
 use crate::controller::subscriptions::Subscription;
 use crate::controller::{Reply, Request, mirrors};
@@ -79,6 +80,11 @@ fn edit(chance: &mut Chance) -> CredentialEdit {
     CredentialEdit { user: "a".to_owned(), mechanism: 2, credential, only_if_new: chance.below(2) == 0 }
 }
 
+fn new_password(chance: &mut Chance) -> NewPassword {
+    let credentials = ScramMechanism::ALL.map(|mechanism| (mechanism, edit(chance).credential.unwrap_or_default()));
+    NewPassword { user: "a".to_owned(), credentials: credentials.into(), overlap_ms: i64::from(node(chance)) }
+}
+
 /// Returns one request of each kind. The ids are those that the decoder draws: 1, 2 and so on. Add new kinds at
 /// the end.
 fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
@@ -124,6 +130,9 @@ fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
         Request::EditRegistry(Box::default()),
         Request::EditBucket(BucketEdit::TakeOver(chance.bits())),
         Request::Restore(Box::default(), Arc::clone(fixed)),
+        Request::StartRotation(new_password(chance)),
+        Request::FinishRotation("a".to_owned()),
+        Request::ExpireRotations,
     ]
 }
 

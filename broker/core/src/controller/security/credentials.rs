@@ -4,10 +4,12 @@
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::fmt;
 
+use highwater_protocol::error_code::ErrorCode;
 use rpds::RedBlackTreeMapSync;
 
 use super::stored::{CredentialChange, CredentialRemovedChange};
 use crate::controller::change::{Change, Kind};
+use crate::rejection::Rejection;
 
 /// Number of hash iterations that Kafka allows.
 pub const ITERATIONS: std::ops::RangeInclusive<i32> = 4096..=16384;
@@ -78,9 +80,30 @@ impl fmt::Debug for Credential {
     }
 }
 
+impl Credential {
+    /// Returns the id of the password that this credential was derived from.
+    pub fn id(&self) -> PasswordId {
+        PasswordId(self.stored_key.first_chunk().copied().unwrap_or_default())
+    }
+}
+
+/// Tells the passwords of a user apart, so that a session can remember which one it has used. It is the beginning of a
+/// stored key, and must never be used to verify a password.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub struct PasswordId([u8; 8]);
+
+impl fmt::Debug for PasswordId {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.write_str("(secret)")
+    }
+}
+
+/// What a broker stores of a user's password, for each mechanism that the user can log in with.
+pub type UserCredentials = BTreeMap<ScramMechanism, Credential>;
+
 /// The credentials of all users.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Credentials(RedBlackTreeMapSync<String, BTreeMap<ScramMechanism, Credential>>);
+pub struct Credentials(RedBlackTreeMapSync<String, UserCredentials>);
 
 /// A change of one credential.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -102,7 +125,7 @@ impl Credentials {
     }
 
     /// Returns all users with their credentials.
-    pub fn users(&self) -> impl Iterator<Item = (&str, &BTreeMap<ScramMechanism, Credential>)> {
+    pub fn users(&self) -> impl Iterator<Item = (&str, &UserCredentials)> {
         self.0.iter().map(|(user, credentials)| (user.as_str(), credentials))
     }
 
@@ -112,12 +135,12 @@ impl Credentials {
     }
 
     /// Returns a user's credentials.
-    pub fn of_user(&self, user: &str) -> Option<&BTreeMap<ScramMechanism, Credential>> {
+    pub fn of_user(&self, user: &str) -> Option<&UserCredentials> {
         self.0.get(user)
     }
 
     pub(super) fn fold(&mut self, change: CredentialChange, epoch: u64) {
-        let Some(mechanism) = i8::try_from(change.mechanism).ok().and_then(ScramMechanism::from_number) else { return };
+        let Some(mechanism) = stored_mechanism(change.mechanism) else { return };
         let mut of_user = self.0.get(&change.user).cloned().unwrap_or_default();
         let since = match of_user.entry(mechanism) {
             // In a snapshot it is given.
@@ -131,7 +154,7 @@ impl Credentials {
     }
 
     pub(super) fn remove(&mut self, change: &CredentialRemovedChange) {
-        let Some(mechanism) = i8::try_from(change.mechanism).ok().and_then(ScramMechanism::from_number) else { return };
+        let Some(mechanism) = stored_mechanism(change.mechanism) else { return };
         let Some(of_user) = self.0.get_mut(&change.user) else { return };
         of_user.remove(&mechanism);
         if of_user.is_empty() {
@@ -150,17 +173,49 @@ impl Credentials {
     }
 }
 
+/// Whether two sets of credentials have the same mechanisms, and the same password and salt for each.
+pub fn is_same_password(one: &UserCredentials, other: &UserCredentials) -> bool {
+    one.keys().eq(other.keys())
+        && one.values().zip(other.values()).all(|(one, other)| one.stored_key == other.stored_key)
+}
+
+/// Whether one of these credentials belongs to the password with this id.
+pub fn has_password(credentials: &UserCredentials, id: PasswordId) -> bool {
+    credentials.values().any(|credential| credential.id() == id)
+}
+
+/// Returns the rejection of a request about a user without credentials.
+pub fn no_such_user(user: &str) -> Rejection {
+    let message = format!("the cluster stores no password for user {user}: see `highwater user list`");
+    Rejection::new(ErrorCode::ResourceNotFound, message)
+}
+
 pub(super) fn change(user: &str, mechanism: ScramMechanism, credential: &Credential, since: u64) -> Change {
-    let Credential { salt, stored_key, server_key, iterations, .. } = credential.clone();
+    Kind::Credential(CredentialChange { user: user.to_owned(), since, ..stored(mechanism, credential) }).into()
+}
+
+/// Returns the stored form of a user's credentials, without the user's name.
+pub(in crate::controller) fn to_stored(credentials: &UserCredentials) -> Vec<CredentialChange> {
+    credentials.iter().map(|(mechanism, credential)| stored(*mechanism, credential)).collect()
+}
+
+/// Reads the result of [`to_stored`], and skips unknown mechanisms.
+pub(in crate::controller) fn from_stored(changes: Vec<CredentialChange>) -> UserCredentials {
+    let mut credentials = UserCredentials::new();
+    for CredentialChange { mechanism, salt, stored_key, server_key, iterations, since, .. } in changes {
+        if let Some(mechanism) = stored_mechanism(mechanism) {
+            credentials.insert(mechanism, Credential { salt, stored_key, server_key, iterations, since });
+        }
+    }
+    credentials
+}
+
+fn stored(mechanism: ScramMechanism, credential: &Credential) -> CredentialChange {
+    let Credential { salt, stored_key, server_key, iterations, since } = credential.clone();
     let mechanism = i32::from(mechanism.number());
-    Kind::Credential(CredentialChange {
-        user: user.to_owned(),
-        mechanism,
-        salt,
-        stored_key,
-        server_key,
-        iterations,
-        since,
-    })
-    .into()
+    CredentialChange { user: String::new(), mechanism, salt, stored_key, server_key, iterations, since }
+}
+
+fn stored_mechanism(number: i32) -> Option<ScramMechanism> {
+    i8::try_from(number).ok().and_then(ScramMechanism::from_number)
 }

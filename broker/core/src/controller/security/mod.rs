@@ -13,6 +13,8 @@ pub mod credentials;
 pub(super) mod import;
 pub(super) mod quota_edits;
 pub mod quotas;
+pub(super) mod rotation_edits;
+pub mod rotations;
 pub(super) mod state;
 pub(super) mod stored;
 pub(super) mod user_group_edits;

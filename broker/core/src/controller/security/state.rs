@@ -8,6 +8,7 @@ use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups};
 use super::acls::{self, Acls, Subject, Verdict, Viewer};
 use super::credentials::Credentials;
 use super::quotas::Quotas;
+use super::rotations::Rotations;
 use super::stored::SecretChange;
 use super::user_groups::{GroupSources, UserGroups};
 use crate::controller::change::{Change, Kind};
@@ -44,6 +45,8 @@ pub struct Security {
     pub acls: Acls,
     /// The users' credentials.
     pub credentials: Credentials,
+    /// The old passwords that users keep beside their current ones.
+    pub rotations: Rotations,
     /// The groups of users.
     pub user_groups: UserGroups,
     /// The quotas.
@@ -62,8 +65,16 @@ impl Security {
     /// Folds a change of users, ACLs, quotas or the secret. Ignores all other changes.
     pub(in crate::controller) fn fold(&mut self, kind: Kind) {
         match kind {
-            Kind::Credential(change) => self.credentials.fold(change, self.epoch + 1),
-            Kind::CredentialRemoved(change) => self.credentials.remove(&change),
+            Kind::Credential(change) => {
+                self.rotations.remove(&change.user);
+                self.credentials.fold(change, self.epoch + 1);
+            }
+            Kind::CredentialRemoved(change) => {
+                self.rotations.remove(&change.user);
+                self.credentials.remove(&change);
+            }
+            Kind::Rotation(change) => self.rotations.fold(change),
+            Kind::RotationEnded(user) => self.rotations.remove(&user),
             Kind::Acl(change) => self.acls.fold(&change, true),
             Kind::AclRemoved(change) => self.acls.fold(&change, false),
             Kind::GroupMember(change) => self.user_groups.fold(change),
@@ -81,6 +92,8 @@ impl Security {
     /// Returns the changes that rebuild the security state from an empty image.
     pub(in crate::controller) fn as_changes(&self) -> Vec<Change> {
         let mut changes = self.credentials.as_changes();
+        // After the credentials, because a changed credential removes its user's rotation.
+        changes.extend(self.rotations.as_changes());
         changes.extend(self.acls.iter().map(|acl| Kind::Acl(acls::change(&acl)).into()));
         changes.extend(self.user_groups.as_changes());
         changes.extend(self.quotas.as_changes());

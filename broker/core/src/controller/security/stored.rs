@@ -55,7 +55,7 @@ pub(in crate::controller) struct CredentialChange {
     pub(in crate::controller) server_key: Vec<u8>,
     #[prost(int32, tag = "6")]
     pub(in crate::controller) iterations: i32,
-    /// In snapshots only: the epoch in which the credential was created.
+    /// In snapshots and rotations only: the epoch in which the credential was created.
     #[prost(uint64, tag = "7")]
     pub(in crate::controller) since: u64,
 }
@@ -77,6 +77,20 @@ pub(in crate::controller) struct CredentialRemovedChange {
     pub(in crate::controller) user: String,
     #[prost(int32, tag = "2")]
     pub(in crate::controller) mechanism: i32,
+}
+
+/// The old password that a user keeps beside the new one.
+#[derive(Clone, PartialEq, Message)]
+pub(in crate::controller) struct RotationChange {
+    #[prost(string, tag = "1")]
+    pub(in crate::controller) user: String,
+    /// The credentials of the old password, without the user's name.
+    #[prost(message, repeated, tag = "2")]
+    pub(in crate::controller) old: Vec<CredentialChange>,
+    #[prost(int64, tag = "3")]
+    pub(in crate::controller) started_ms: i64,
+    #[prost(int64, tag = "4")]
+    pub(in crate::controller) ends_ms: i64,
 }
 
 /// An ACL rule as the controller's log stores it, with Kafka's numeric codes for its enums.
