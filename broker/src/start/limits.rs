@@ -18,6 +18,8 @@ pub(super) const FIRST_TOPICS_BROKER_WAIT: Duration = Duration::from_secs(60);
 pub(super) const FIRST_TOPICS_RETRY: Duration = Duration::from_millis(200);
 /// How often to retry creating the cluster's secret or a configured user.
 pub(super) const SECRET_CHECK: Duration = Duration::from_secs(1);
+/// How often a node checks whether password rotations have ended.
+pub(super) const ROTATION_CHECK: Duration = Duration::from_secs(1);
 /// How often a node with `security.enforce=false` logs a warning.
 pub(super) const ENFORCEMENT_WARNING: Duration = Duration::from_secs(60 * 60);
 /// How long a stopping node stays connected after it has transferred leadership. A client that loses its only

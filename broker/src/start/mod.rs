@@ -11,6 +11,7 @@ mod first_users;
 mod limits;
 mod options;
 mod ports;
+mod rotations;
 mod running;
 mod threads;
 mod two_replicas;
@@ -294,6 +295,7 @@ fn start_background_tasks(server: &Arc<Server>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(Arc::clone(server.data().buckets()).watch()));
     tasks.extend(server.tasks().map(tokio::spawn));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(server))));
+    tasks.push(tokio::spawn(rotations::clean_up(Arc::clone(server))));
     if server.config().security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));
     }

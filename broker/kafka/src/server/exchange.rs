@@ -68,7 +68,8 @@ pub(crate) enum SaslExchange {
     ScramFirst(ScramMechanism),
     ScramLast {
         user: String,
-        proof: Option<Proof>,
+        /// Whether the user has a credential for the mechanism. Otherwise the challenge has a false one.
+        exists: bool,
         challenge: Box<Challenge>,
     },
     Token,
@@ -110,11 +111,7 @@ impl SaslExchange {
         match self {
             Self::Plain => plain(server, address, settings, message).await,
             Self::ScramFirst(mechanism) => scram_first(server, mechanism, message),
-            Self::ScramLast { user, proof, challenge } => match (challenge.verify(message), proof) {
-                (Ok(message), Some(proof)) => Ok(done(message.into_bytes(), user, proof)),
-                (Err(error), Some(_)) => Err(SaslFailure::of_user(user, error)),
-                (_, None) => Err(SaslFailure::of_user(user, LoginError::UnknownUser)),
-            },
+            Self::ScramLast { user, exists, challenge } => scram_last(server, user, exists, &challenge, message),
             Self::Token => match token(server, settings, message).await {
                 Ok(done) => Ok(done),
                 Err(reason) => Ok(SaslStep::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
@@ -130,7 +127,7 @@ fn scram_first(server: &Server, mechanism: ScramMechanism, message: &[u8]) -> Re
 
     let image = server.image();
     let stored = image.security.credentials.get(&first.user, mechanism);
-    let proof = stored.map(|credential| password_proof(mechanism, credential));
+    let exists = stored.is_some();
     let credential = match stored {
         Some(credential) => credential.clone(),
         None => {
@@ -142,7 +139,27 @@ fn scram_first(server: &Server, mechanism: ScramMechanism, message: &[u8]) -> Re
 
     let challenge = Box::new(Challenge::new(mechanism, &first, credential, &nonce()));
     let message = challenge.message().as_bytes().to_vec();
-    Ok(SaslStep::Challenge(message, SaslExchange::ScramLast { user: first.user, proof, challenge }))
+    Ok(SaslStep::Challenge(message, SaslExchange::ScramLast { user: first.user, exists, challenge }))
+}
+
+/// Checks the last SCRAM message.
+fn scram_last(
+    server: &Server,
+    user: String,
+    exists: bool,
+    challenge: &Challenge,
+    message: &[u8],
+) -> Result<SaslStep, SaslFailure> {
+    // The old password is looked up only now, so that a slow client cannot use it after its end.
+    let image = server.image();
+    let mechanism = challenge.mechanism();
+    let old = image.security.rotations.old_credential(&user, mechanism, server.clock().wall);
+
+    match challenge.verify(message, old) {
+        _ if !exists => Err(SaslFailure::of_user(user, LoginError::UnknownUser)),
+        Ok((message, credential)) => Ok(done(message.into_bytes(), user, password_proof(mechanism, credential))),
+        Err(error) => Err(SaslFailure::of_user(user, error)),
+    }
 }
 
 /// Checks `[name] NUL user NUL password` (RFC 4616).
@@ -171,7 +188,8 @@ async fn plain(
     }
 
     let image = server.image();
-    if let Some((mechanism, credential)) = server.security().passwords().fits(&image, address, &user, password).await {
+    let matching = server.security().passwords().fits(&image, server.clock().wall, address, &user, password).await;
+    if let Some((mechanism, credential)) = matching {
         return Ok(done(Vec::new(), user, password_proof(mechanism, &credential)));
     }
 
@@ -226,7 +244,7 @@ fn done(message: Vec<u8>, user: String, proof: Proof) -> SaslStep {
 }
 
 fn password_proof(mechanism: ScramMechanism, credential: &Credential) -> Proof {
-    Proof::Password { credential: mechanism, since: credential.since }
+    Proof::Password { credential: mechanism, since: credential.since, id: credential.id() }
 }
 
 fn nonce() -> String {

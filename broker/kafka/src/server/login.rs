@@ -16,7 +16,7 @@ use highwater_protocol::message::{
 };
 use highwater_protocol::wire::{Chunk, Reader};
 use highwater_services::config::{LoginSettings, SaslMechanism};
-use highwater_services::security::{AuditEvent, EventKind, Login, Session};
+use highwater_services::security::{AuditEvent, CLIENT_ID_BYTES, EventKind, Login, PasswordUse, Session};
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
@@ -40,6 +40,7 @@ static LARGE_TOKEN_PERMITS: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 pub(super) struct StartedLogin {
     mechanism: SaslMechanism,
     exchange: SaslExchange,
+    client_id: String,
     /// Whether the client sends raw SASL messages without Kafka's framing, as it does after SaslHandshake version 0.
     is_bare: bool,
     /// The user whose session is renewed.
@@ -51,7 +52,7 @@ pub(super) enum Reply {
     /// The client has to send another request. There is no login in progress before it has chosen a mechanism.
     Next(Response, Option<StartedLogin>),
     /// The login has succeeded: the response to send, and the client's session.
-    Done(Response, Session),
+    Done(Response, Box<Session>),
 }
 
 /// A login that failed.
@@ -81,11 +82,22 @@ impl FailedLogin {
     }
 }
 
-/// Writes a successful login to the audit log, if that is configured to record logins.
+/// Records a successful login for the user's password rotation, if there is one, and in the audit log, if that is
+/// configured to record logins.
 pub(super) fn report_success(server: &Server, client: RemoteClient, session: &Session) {
+    let mut has_old_password = false;
+    if let Some(used) = PasswordUse::of(session) {
+        let image = server.image();
+        has_old_password = used.is_old(&image);
+        server.security().password_uses().record_login(&image, used, server.clock().wall);
+    }
+
     if server.security().audit().settings.has_logins {
-        let event = event(client, Some(session.principal.clone()), Some(session.proven_by()))
+        let mut event = event(client, Some(session.principal.clone()), Some(session.proven_by()))
             .with_name(session.name.as_deref());
+        if has_old_password {
+            event = event.with("password", "old");
+        }
         server.security().audit().record(event.with_outcome(None::<LoginError>));
     }
 }
@@ -152,7 +164,7 @@ pub(super) async fn log_in(
                     greeting.record(server, client, &session);
                 }
                 write(stream, response).await?;
-                return Ok(session);
+                return Ok(*session);
             }
             Err(failed) => {
                 failed.report(server, client);
@@ -173,6 +185,7 @@ pub(super) async fn log_in(
 pub async fn log_in_at_once(
     server: &Server,
     address: SocketAddr,
+    client_id: &str,
     listeners: &[&LoginSettings],
     mechanism: SaslMechanism,
     message: &[u8],
@@ -182,7 +195,8 @@ pub async fn log_in_at_once(
     for settings in listeners {
         failure = match SaslExchange::start(mechanism).next(server, address.ip(), settings, message).await {
             Ok(SaslStep::Done { user, proof, lifetime, .. }) => {
-                let login = Login { mechanism, user, proof, at: Instant::now(), ends: None };
+                let client_id = client_id.to_owned();
+                let login = Login { mechanism, user, client_id, proof, at: Instant::now(), ends: None };
                 server.telemetry().metrics().count_login(mechanism.name(), "ok");
                 let session = Session::logged_in(address.ip(), login);
                 report_success(server, client, &session);
@@ -290,7 +304,9 @@ impl StartedLogin {
 
         let Some(mechanism) = mechanism else { return Err(FailedLogin { response, ..LoginError::Mechanism.into() }) };
         let exchange = SaslExchange::start(mechanism);
-        let started = Self { mechanism, exchange, is_bare: header.version == 0, renews: None };
+        let client_id = header.client_id.as_deref().unwrap_or_default();
+        let client_id = client_id[..client_id.floor_char_boundary(CLIENT_ID_BYTES)].to_owned();
+        let started = Self { mechanism, exchange, client_id, is_bare: header.version == 0, renews: None };
         Ok(Reply::Next(response, Some(started)))
     }
 
@@ -302,7 +318,7 @@ impl StartedLogin {
         settings: &LoginSettings,
         frame: BytesMut,
     ) -> Result<Reply, FailedLogin> {
-        let Self { mechanism, exchange, is_bare, renews } = self;
+        let Self { mechanism, exchange, client_id, is_bare, renews } = self;
         let (header, message) = if is_bare { (None, frame.freeze()) } else { authenticate_request(frame)? };
         let rejected = |user, reason| {
             let response = header.as_ref().map(|header| rejection(header, mechanism)).unwrap_or_default();
@@ -310,14 +326,14 @@ impl StartedLogin {
         };
         match exchange.next(server, client.address.ip(), settings, &message).await {
             Ok(SaslStep::Challenge(message, exchange)) => {
-                let next = Self { mechanism, exchange, is_bare, renews };
+                let next = Self { mechanism, exchange, client_id, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
             Ok(SaslStep::Rejected(message, exchange, reason)) => {
                 let failed =
                     FailedLogin { response: Response::default(), user: None, mechanism: Some(mechanism), reason };
                 failed.report(server, client);
-                let next = Self { mechanism, exchange, is_bare, renews };
+                let next = Self { mechanism, exchange, client_id, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
             Ok(SaslStep::Done { user, .. }) if renews.as_ref().is_some_and(|before| *before != user) => {
@@ -327,10 +343,10 @@ impl StartedLogin {
                 let now = Instant::now();
                 let longest = settings.session_times.get(&mechanism).copied();
                 let time = longest.into_iter().chain(lifetime).min();
-                let login = Login { mechanism, user, proof, at: now, ends: time.map(|time| now + time) };
+                let login = Login { mechanism, user, client_id, proof, at: now, ends: time.map(|time| now + time) };
                 server.telemetry().metrics().count_login(mechanism.name(), "ok");
                 let session = Session::logged_in(client.address.ip(), login);
-                Ok(Reply::Done(reply(header.as_ref(), message, time), session))
+                Ok(Reply::Done(reply(header.as_ref(), message, time), Box::new(session)))
             }
             Err(SaslFailure { user, reason }) => rejected(user, reason),
         }

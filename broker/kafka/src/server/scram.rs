@@ -91,8 +91,17 @@ impl Challenge {
         &self.nonce[..self.client_nonce_length]
     }
 
-    /// Checks the client's last message, and returns the broker's, which proves that the broker knows the user.
-    pub(crate) fn verify(&self, message: &[u8]) -> Result<String, LoginError> {
+    pub(crate) fn mechanism(&self) -> ScramMechanism {
+        self.mechanism
+    }
+
+    /// Checks the client's last message against the challenge's credential and against `old`, that of a rotation.
+    /// Returns the broker's last message, which proves that the broker knows the user, and the credential that matches.
+    pub(crate) fn verify<'a>(
+        &'a self,
+        message: &[u8],
+        old: Option<&'a Credential>,
+    ) -> Result<(String, &'a Credential), LoginError> {
         let Some((unproven, proof)) = text(message)?.rsplit_once(",p=") else {
             return Err(LoginError::Malformed("the last SCRAM message has no proof"));
         };
@@ -108,21 +117,32 @@ impl Challenge {
             return Err(LoginError::Malformed("another nonce than in the first message"));
         }
 
-        // The proof is the client's key XOR its signature, and the node has stored the hash of that key.
         let proof = BASE64.decode(proof).map_err(|_| LoginError::Malformed("the proof is not base64"))?;
         let signed = format!("{},{unproven}", self.signed);
-        let signature = sign(self.mechanism, &self.credential.stored_key, signed.as_bytes());
+        // There are always two checks, so that the time does not reveal a rotation.
+        let old = old.unwrap_or(&self.credential);
+        let is_current = self.is_proven(&self.credential, &proof, &signed);
+        let is_old = self.is_proven(old, &proof, &signed);
+        let credential = match (is_current, is_old) {
+            (true, _) => &self.credential,
+            (false, true) => old,
+            (false, false) => return Err(LoginError::WrongPassword),
+        };
+
+        let server_signature = sign(self.mechanism, &credential.server_key, signed.as_bytes());
+        Ok((format!("v={}", BASE64.encode(server_signature)), credential))
+    }
+
+    /// Whether a proof shows that the client knows the password of a credential.
+    fn is_proven(&self, credential: &Credential, proof: &[u8], signed: &str) -> bool {
+        // The proof is the client's key XOR its signature, and the node has stored the hash of that key.
+        let signature = sign(self.mechanism, &credential.stored_key, signed.as_bytes());
         if proof.len() != signature.as_ref().len() {
-            return Err(LoginError::WrongPassword);
+            return false;
         }
         let client_key: Vec<u8> = proof.iter().zip(signature.as_ref()).map(|(proof, sign)| proof ^ sign).collect();
         let stored_key = digest::digest(digest_of(self.mechanism), &client_key);
-        if !bool::from(stored_key.as_ref().ct_eq(&self.credential.stored_key)) {
-            return Err(LoginError::WrongPassword);
-        }
-
-        let server_signature = sign(self.mechanism, &self.credential.server_key, signed.as_bytes());
-        Ok(format!("v={}", BASE64.encode(server_signature)))
+        bool::from(stored_key.as_ref().ct_eq(&credential.stored_key))
     }
 }
 
@@ -198,10 +218,17 @@ mod tests {
         ),
     ];
 
-    fn challenge(mechanism: ScramMechanism) -> Challenge {
+    fn credential(mechanism: ScramMechanism, text: &[u8]) -> Credential {
         let salt = BASE64.decode("W22ZaJ0SNY7soEsUEjb6gQ==").expect("base64");
-        let salted = password::salted(mechanism, b"pencil", &salt, 4096);
-        let credential = password::credential_of_salted(mechanism, &salted, salt, 4096);
+        let salted = password::salted(mechanism, text, &salt, 4096);
+        password::credential_of_salted(mechanism, &salted, salt, 4096)
+    }
+
+    fn challenge(mechanism: ScramMechanism) -> Challenge {
+        challenge_for(mechanism, credential(mechanism, b"pencil"))
+    }
+
+    fn challenge_for(mechanism: ScramMechanism, credential: Credential) -> Challenge {
         let first = format!("n,,n=user,r={CLIENT_NONCE}");
         Challenge::new(mechanism, &ClientFirst::parse(first.as_bytes()).expect("good"), credential, NONCE)
     }
@@ -212,7 +239,22 @@ mod tests {
             let challenge = challenge(mechanism);
             assert_eq!(challenge.message(), format!("r={CLIENT_NONCE}{NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"));
             let last = format!("c=biws,r={CLIENT_NONCE}{NONCE},p={proof}");
-            assert_eq!(challenge.verify(last.as_bytes()).expect("the right password"), format!("v={signature}"));
+            assert_eq!(
+                challenge.verify(last.as_bytes(), None).expect("the right password").0,
+                format!("v={signature}")
+            );
+        }
+    }
+
+    #[test]
+    fn an_old_password_gets_the_signature_of_its_own_key() {
+        for (mechanism, proof, signature) in EXAMPLES {
+            let old = credential(mechanism, b"pencil");
+            let challenge = challenge_for(mechanism, credential(mechanism, b"pen"));
+            let last = format!("c=biws,r={CLIENT_NONCE}{NONCE},p={proof}");
+            let verified = challenge.verify(last.as_bytes(), Some(&old)).expect("the old password");
+            assert_eq!(verified, (format!("v={signature}"), &old));
+            assert!(challenge.verify(last.as_bytes(), None).is_err());
         }
     }
 
@@ -236,7 +278,7 @@ mod tests {
                 (format!("c=biws,r={CLIENT_NONCE}{whole},p={proof}"), "wrong password"),
                 (String::new(), "no proof"),
             ] {
-                let error = challenge(mechanism).verify(message.as_bytes()).expect_err(&message).to_string();
+                let error = challenge(mechanism).verify(message.as_bytes(), None).expect_err(&message).to_string();
                 assert!(error.contains(reason), "{message}: {error}");
             }
         }
@@ -250,8 +292,8 @@ mod tests {
             for (place, character) in message.char_indices() {
                 let other = if character == 'A' { "B" } else { "A" };
                 let changed = format!("{}{other}{}", &message[..place], &message[place + 1..]);
-                assert!(challenge.verify(changed.as_bytes()).is_err(), "{changed}");
-                assert!(challenge.verify(&message.as_bytes()[..place]).is_err(), "the first {place}");
+                assert!(challenge.verify(changed.as_bytes(), None).is_err(), "{changed}");
+                assert!(challenge.verify(&message.as_bytes()[..place], None).is_err(), "the first {place}");
             }
         }
     }

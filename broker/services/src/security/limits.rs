@@ -23,6 +23,12 @@ pub(super) const USER_INFOS: usize = 128;
 pub(super) const KNOWN_PASSWORDS: usize = 10_000;
 /// How long a verified password is cached.
 pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);
+/// How many clients of users with a password rotation a node remembers by name, each with its last login.
+pub(super) const ROTATING_CLIENTS: usize = 4096;
+/// How many of [`ROTATING_CLIENTS`] may belong to one user.
+pub(super) const ROTATING_CLIENTS_PER_USER: usize = 256;
+/// Maximum length of the client id that a login keeps. Longer ones are cut.
+pub const CLIENT_ID_BYTES: usize = 128;
 /// Maximum number of distinct events of the last minute that the audit log tracks to merge repeats.
 pub(super) const AUDIT_EVENTS: usize = 10_000;
 /// Lines that wait while the output of the audit log is slow. Without free memory, the limit is [`AUDIT_EVENTS`].

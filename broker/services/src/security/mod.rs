@@ -7,6 +7,7 @@ mod authorizer;
 mod limits;
 pub mod password;
 mod password_checker;
+mod password_uses;
 mod service;
 pub mod session;
 mod tokens;
@@ -15,8 +16,9 @@ pub use self::audit::own_changes::OwnChanges;
 pub use self::audit::resets::Resets;
 pub use self::audit::{Audit, AuditEvent, EventKind};
 pub use self::authorizer::{Access, Authorizer};
-pub use self::limits::TOKEN_GROUP_BYTES;
+pub use self::limits::{CLIENT_ID_BYTES, TOKEN_GROUP_BYTES};
 pub use self::password_checker::PasswordChecker;
+pub use self::password_uses::{PasswordConnection, PasswordUse, PasswordUses};
 pub use self::service::Security;
 pub use self::session::{Login, Session, SessionEnd, announce_changes};
 pub(crate) use self::tokens::TokenHolder;
@@ -25,7 +27,8 @@ pub use self::tokens::{AccessToken, IdentityProvider, TokenCheckers};
 #[cfg(test)]
 mod tests {
     use highwater_core::controller::Request;
-    use highwater_core::controller::security::credentials::{Credential, CredentialEdit};
+    use highwater_core::controller::security::credentials::{Credential, CredentialEdit, ScramMechanism};
+    use highwater_core::controller::security::rotations::NewPassword;
     use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES, Security};
     use highwater_protocol::message::SaslAuthenticateRequest;
     use highwater_protocol::message::alter_user_scram_credentials_request::ScramCredentialUpsertion;
@@ -50,6 +53,8 @@ mod tests {
         let bytes = || SECRET.as_bytes().to_vec();
         let credential =
             Credential { stored_key: bytes(), server_key: bytes(), salt: bytes(), iterations: 4096, since: 1 };
+        let credentials = [(ScramMechanism::Sha256, credential.clone())].into();
+        let new_password = NewPassword { credentials, ..NewPassword::default() };
         let edit =
             CredentialEdit { user: "a".to_owned(), mechanism: 1, credential: Some(credential), only_if_new: false };
         let secret: [u8; SECRET_BYTES] = SECRET.as_bytes().try_into().expect("as long as that");
@@ -60,6 +65,7 @@ mod tests {
             format!("{given:?}"),
             format!("{:?}", Config::resolve(given.clone()).expect("good")),
             format!("{:?}", Request::AlterCredentials(vec![edit])),
+            format!("{:?}", Request::StartRotation(new_password)),
             format!("{:?}", Request::CreateSecret(ClusterSecret(secret))),
             format!("{security:?}"),
             format!("{upsertion:?}"),

@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ITERATIONS, ScramMechanism};
+use highwater_protocol::ids::Timestamp;
 use parking_lot::Mutex;
 use ring::hmac;
 use subtle::ConstantTimeEq;
@@ -46,28 +47,29 @@ impl PasswordChecker {
         }
     }
 
-    /// Returns the user's SCRAM credential that a password matches, if any. A failure takes the same time whether the
-    /// password is wrong or the user does not exist.
+    /// Returns the user's SCRAM credential that a password matches, if any. During a rotation, that may be the old one.
+    /// A failure takes the same time whether the password is wrong or the user does not exist.
     pub async fn fits(
         &self,
         image: &Image,
+        now: Timestamp,
         address: IpAddr,
         user: &str,
         password: &[u8],
     ) -> Option<(ScramMechanism, Credential)> {
-        let credentials = &image.security.credentials;
         for mechanism in ScramMechanism::ALL {
-            if let Some(credential) = credentials.get(user, mechanism)
-                && self.is_known(&self.entry(user, password, credential))
-            {
-                return Some((mechanism, credential.clone()));
+            for credential in accepted(image, user, mechanism, now) {
+                if self.is_known(&self.entry(user, password, credential)) {
+                    return Some((mechanism, credential.clone()));
+                }
             }
         }
 
         for mechanism in ScramMechanism::ALL {
-            let credential = credentials.get(user, mechanism).cloned();
+            // They share their salt, so one hash is enough.
+            let credentials = accepted(image, user, mechanism, now);
             // Without a credential the password is hashed all the same, so that the time does not reveal who exists.
-            let (salt, iterations) = match &credential {
+            let (salt, iterations) = match credentials.first() {
                 Some(credential) => (credential.salt.clone(), credential.iterations),
                 None => (Vec::new(), *ITERATIONS.start()),
             };
@@ -82,11 +84,11 @@ impl PasswordChecker {
             let hashed = hashed.await?;
             drop(check);
 
-            if let Some(credential) = credential
-                && bool::from(hashed.stored_key.ct_eq(&credential.stored_key))
-            {
-                self.remember(self.entry(user, password, &credential));
-                return Some((mechanism, credential));
+            for credential in credentials {
+                if bool::from(hashed.stored_key.ct_eq(&credential.stored_key)) {
+                    self.remember(self.entry(user, password, credential));
+                    return Some((mechanism, credential.clone()));
+                }
             }
         }
         None
@@ -114,6 +116,13 @@ impl PasswordChecker {
             known.insert(entry, Instant::now());
         }
     }
+}
+
+/// Returns a user's current credential for a mechanism, and the old one unless it has expired.
+fn accepted<'a>(image: &'a Image, user: &str, mechanism: ScramMechanism, now: Timestamp) -> Vec<&'a Credential> {
+    let current = image.security.credentials.get(user, mechanism);
+    let old = image.security.rotations.old_credential(user, mechanism, now);
+    current.into_iter().chain(old).collect()
 }
 
 /// Runs something in a thread of its own with a low priority. Returns nothing if there can be no further thread.

@@ -9,6 +9,7 @@ use super::audit::Audit;
 use super::audit::resets::Resets;
 use super::authorizer::Authorizer;
 use super::password_checker::PasswordChecker;
+use super::password_uses::PasswordUses;
 use super::tokens::{IdentityProvider, TokenCheckers};
 use crate::base::budget::Budget;
 use crate::config::Config;
@@ -18,6 +19,7 @@ use crate::tls::certificate::Certificates;
 pub struct Security {
     certificates: Certificates,
     passwords: PasswordChecker,
+    password_uses: PasswordUses,
     tokens: TokenCheckers,
     provider: IdentityProvider,
     own_logins: Mutex<Logins>,
@@ -33,6 +35,7 @@ impl Security {
         Self {
             certificates,
             passwords: PasswordChecker::new(&budget.pools),
+            password_uses: PasswordUses::default(),
             tokens,
             provider: IdentityProvider::new(config.https_proxy.clone()),
             own_logins: Mutex::default(),
@@ -48,6 +51,10 @@ impl Security {
 
     pub fn passwords(&self) -> &PasswordChecker {
         &self.passwords
+    }
+
+    pub fn password_uses(&self) -> &PasswordUses {
+        &self.password_uses
     }
 
     pub fn tokens(&self) -> &TokenCheckers {

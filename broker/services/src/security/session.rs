@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
-use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_core::controller::security::credentials::{PasswordId, ScramMechanism};
 use highwater_core::controller::subscriptions::Owner;
 use highwater_node::Node;
 use highwater_protocol::user_group::TokenGroups;
@@ -41,6 +41,8 @@ pub struct Session {
 pub struct Login {
     pub mechanism: SaslMechanism,
     pub user: String,
+    /// The client id with which the client has logged in.
+    pub client_id: String,
     pub proof: Proof,
     pub at: Instant,
     /// The deadline for re-authentication, if there is one.
@@ -50,8 +52,8 @@ pub struct Login {
 /// How a client has authenticated.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Proof {
-    /// The client knows the password of this SCRAM credential.
-    Password { credential: ScramMechanism, since: u64 },
+    /// The client knows the password of this SCRAM credential. During a rotation, `id` says which of the two.
+    Password { credential: ScramMechanism, since: u64, id: PasswordId },
     /// The client knows the password of a user in this node's settings.
     Settings,
     /// The client has presented a valid token of an identity provider.
@@ -161,7 +163,9 @@ impl Session {
 
     /// Whether the user that logged in still exists. A changed password does not end a session.
     fn is_valid(&self, image: &Image) -> bool {
-        let Some(Login { user, proof: Proof::Password { credential, since }, .. }) = &self.login else { return true };
+        let Some(Login { user, proof: Proof::Password { credential, since, .. }, .. }) = &self.login else {
+            return true;
+        };
         image.security.credentials.get(user, *credential).is_some_and(|stored| stored.since == *since)
     }
 }

@@ -28,7 +28,7 @@ use super::limits::{
     HTTP_SESSION_TIME, RENEWAL_CHECK, RENEWAL_WAIT, SESSION_ARRIVAL_CHECK, SESSION_ARRIVAL_WAIT, SESSION_END_CHECK,
     SESSION_STORE_WAIT, SESSION_WRITES,
 };
-use super::login::{HttpLogin, password_stamp};
+use super::login::{HttpLogin, valid_stamps};
 use super::session_secret::SessionSecret;
 use super::sso::renew;
 
@@ -188,9 +188,10 @@ impl BrowserSessions {
         let deadline = Instant::now() + RENEWAL_WAIT;
         loop {
             let stored = find(server, &secret.id()).ok_or_else(ended)?;
-            let stamp = password_stamp(server, &stored.user);
+            let mut stamps = valid_stamps(server, &stored.user).into_iter();
+            let stamp = stamps.find(|stamp| secret.derive(stamp) == stored.password_check).ok_or_else(ended)?;
             let has_passed = |time_ms| server.cluster().clocks().time_until(time_ms).is_zero();
-            if secret.derive(&stamp) != stored.password_check || has_passed(stored.last_ms()) {
+            if has_passed(stored.last_ms()) {
                 return Err(ended());
             }
             if !has_passed(stored.ends_ms) {
@@ -250,6 +251,7 @@ fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
         name: stored.name,
         token_groups: TokenGroups::new(stored.token_groups, !stored.has_all_groups),
         stamp,
+        password_use: None,
         ends_ms: Some(stored.ends_ms),
     }
 }

@@ -255,8 +255,12 @@ impl Caller {
         })
     }
 
-    /// Completes when a stream has to end: the login is over, or the node stops.
+    /// Completes when a stream has to end: the login is over, or the node stops. Until then, the stream counts as a
+    /// connection of the caller's password.
     pub(crate) async fn ended(&self) {
+        let password_use = self.login.as_ref().and_then(|login| login.password_use.clone());
+        let _counted = password_use.map(|used| self.server.security().password_uses().open(used));
+
         let logged_out = async {
             match &self.browser {
                 Some(session) => self.port.sessions.ended(&self.server, session).await,

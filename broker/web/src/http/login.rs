@@ -6,16 +6,18 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_core::controller::security::credentials::{ScramMechanism, UserCredentials};
 use highwater_features::server::Server;
 use highwater_kafka::server::handshake::attempt_login;
 use highwater_kafka::server::login::log_in_at_once;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::config::{LoginSettings, SaslMechanism};
+use highwater_services::security::PasswordUse;
 use ring::digest;
 use zeroize::Zeroizing;
 
 use super::Port;
+use super::caller::CLIENT_ID;
 use super::error::HttpError;
 
 /// The credentials that an HTTP caller presents: a password or a token.
@@ -81,6 +83,8 @@ pub(super) struct HttpLogin {
     /// A digest of the user's password at the time of the login, so that a password change ends the login. See
     /// [`password_stamp`].
     pub(super) stamp: Vec<u8>,
+    /// The password that the request has presented, if it has one that the cluster stores.
+    pub(super) password_use: Option<PasswordUse>,
     /// When the login expires, in milliseconds since the Unix epoch.
     pub(super) ends_ms: Option<i64>,
 }
@@ -99,23 +103,28 @@ impl HttpLogin {
 
     async fn at_any_listener(server: &Server, address: SocketAddr, secret: &Secret) -> Result<Self, HttpError> {
         // Taken first, so that a password that changes during the check does not get the stamp of the new one.
-        let stamp = match secret {
-            Secret::Password { user, .. } => Some(password_stamp(server, user)),
-            Secret::Token(_) => None,
-        };
+        let image = server.image();
         let listeners: Vec<_> = login_listeners(server).filter(|listener| secret.suits(server, listener)).collect();
         let (mechanism, message) = secret.message();
         let Some((session, lifetime)) =
-            log_in_at_once(server, address, &listeners, mechanism, message.as_bytes()).await
+            log_in_at_once(server, address, CLIENT_ID, &listeners, mechanism, message.as_bytes()).await
         else {
             return Err(HttpError::needs_login(match secret {
                 Secret::Password { .. } => "wrong user or password",
                 Secret::Token(_) => "the token was rejected; the node's audit log says why",
             }));
         };
+
         let user = session.user().to_owned();
+        let password_use = PasswordUse::of(&session);
+        let credentials = if password_use.as_ref().is_some_and(|used| used.is_old(&image)) {
+            image.security.rotations.get(&user).map(|rotation| &rotation.old)
+        } else {
+            image.security.credentials.of_user(&user)
+        };
         let login = Self {
-            stamp: stamp.unwrap_or_else(|| password_stamp(server, &user)),
+            stamp: stamp_of(server, &user, credentials),
+            password_use,
             user,
             name: session.name,
             token_groups: session.token_groups,
@@ -134,7 +143,7 @@ impl HttpLogin {
     }
 
     pub(super) fn is_valid(&self, server: &Server) -> bool {
-        !self.time_left(server).is_zero() && self.stamp == password_stamp(server, &self.user)
+        !self.time_left(server).is_zero() && valid_stamps(server, &self.user).contains(&self.stamp)
     }
 
     pub(super) fn time_left(&self, server: &Server) -> Duration {
@@ -150,8 +159,23 @@ pub(super) fn login_listeners(server: &Server) -> impl Iterator<Item = &LoginSet
 
 /// Returns a digest that changes when a user is deleted or gets another password.
 pub(super) fn password_stamp(server: &Server, user: &str) -> Vec<u8> {
+    stamp_of(server, user, server.image().security.credentials.of_user(user))
+}
+
+/// Returns the stamps that a user's logins may have: that of the current password, and during a rotation that of the
+/// old one. So a login from before the rotation lasts until the old password ends.
+pub(super) fn valid_stamps(server: &Server, user: &str) -> Vec<Vec<u8>> {
+    let image = server.image();
+    let mut stamps = vec![stamp_of(server, user, image.security.credentials.of_user(user))];
+    if let Some(rotation) = image.security.rotations.active(user, server.clock().wall) {
+        stamps.push(stamp_of(server, user, Some(&rotation.old)));
+    }
+    stamps
+}
+
+fn stamp_of(server: &Server, user: &str, credentials: Option<&UserCredentials>) -> Vec<u8> {
     let mut stamp = digest::Context::new(&digest::SHA256);
-    for credential in server.image().security.credentials.of_user(user).into_iter().flat_map(|all| all.values()) {
+    for credential in credentials.into_iter().flat_map(|all| all.values()) {
         stamp.update(&credential.stored_key);
         stamp.update(&credential.since.to_be_bytes());
     }

@@ -24,7 +24,7 @@ use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
 use super::extract::{Json, Query, Sorted};
 use super::limits::{HTTP_SESSION_TIME, TICKET_BYTES, TICKET_TOPICS};
-use super::login::{HttpLogin, password_stamp};
+use super::login::{HttpLogin, valid_stamps};
 use super::{Port, browser};
 
 const DEFAULT_SECONDS: u64 = 3600;
@@ -79,6 +79,7 @@ pub(super) async fn create(
             name: None,
             token_groups: TokenGroups::default(),
             stamp: Vec::new(),
+            password_use: None,
             ends_ms: None,
         },
     };
@@ -144,8 +145,11 @@ fn verify(server: &Server, ticket: &str) -> Option<(HttpLogin, Vec<String>)> {
     let (text, signed) = ticket.split_once('.')?;
     let TicketClaims { user, name, topics, ends_ms, groups, has_all_groups } =
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
+    let stamp = valid_stamps(server, &user).into_iter().find(|stamp| {
+        signature(server, stamp, text).is_ok_and(|expected| expected.as_bytes().ct_eq(signed.as_bytes()).into())
+    })?;
+
     let token_groups = TokenGroups::new(groups, !has_all_groups);
-    let login = HttpLogin { stamp: password_stamp(server, &user), user, name, token_groups, ends_ms: Some(ends_ms) };
-    let is_signed = signature(server, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
-    (bool::from(is_signed) && login.is_valid(server)).then_some((login, topics))
+    let login = HttpLogin { user, name, token_groups, stamp, password_use: None, ends_ms: Some(ends_ms) };
+    login.is_valid(server).then_some((login, topics))
 }

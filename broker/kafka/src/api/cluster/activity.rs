@@ -1,5 +1,6 @@
 //! DescribeActivity (key 32022, only Highwater has it), version 0: the busiest clients, topics and partitions of the node
-//! that is asked, and the errors and throttling of its clients.
+//! that is asked, and the errors and throttling of its clients. With `only_rotations`, it returns the password rotations
+//! instead, each with the clients that use the old and the new password on this node.
 //!
 //! The names of clients need the permission to describe the cluster, and that of a topic the permission to describe it.
 
@@ -17,7 +18,16 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeActivityReques
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         return context.respond(&failed(code));
     }
+    if request.only_rotations {
+        return context.respond_broad(move |context| report_rotations(context, request.user.as_deref()));
+    }
     context.respond_broad(move |context| report(context, &request).unwrap_or_else(failed))
+}
+
+fn report_rotations(context: &RequestContext, user: Option<&str>) -> DescribeActivityResponse {
+    let server = &context.server;
+    let rotations = server.security().password_uses().report(&server.image(), user, server.clock());
+    DescribeActivityResponse { rotations, ..DescribeActivityResponse::default() }
 }
 
 fn report(context: &RequestContext, request: &DescribeActivityRequest) -> Result<DescribeActivityResponse, ErrorCode> {

@@ -124,7 +124,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::AlterMirrors => "changed a mirror",
         ApiKey::CreateAcls => "created an ACL",
         ApiKey::DeleteAcls => "deleted an ACL",
-        ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers => "changed a user",
+        ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers | ApiKey::RotatePassword => "changed a user",
         ApiKey::AlterUserGroups => "changed a group of users",
         ApiKey::EndSessions => "ended the sessions of a user",
         ApiKey::AlterClientQuotas => "changed a quota",

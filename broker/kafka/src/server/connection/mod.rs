@@ -26,7 +26,7 @@ use highwater_services::base::counters::CountedClient;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::memory::Reservation;
 use highwater_services::base::sharing::{CallerId, Permit};
-use highwater_services::security::{Session, SessionEnd};
+use highwater_services::security::{PasswordConnection, PasswordUse, Session, SessionEnd};
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
@@ -103,6 +103,7 @@ struct Connection {
     client: RemoteClient,
     session: Arc<Session>,
     _counted: Option<CountedClient>,
+    _password_use: Option<PasswordConnection>,
     /// The re-authentication in progress, if there is one.
     login: Option<StartedLogin>,
     mute: Arc<Mute>,
@@ -160,6 +161,7 @@ pub(crate) async fn serve(
     let mut connection = Connection {
         caller_id: CallerId::new(session.user(), &session.host, client.connection.number),
         large_since: Instant::now(),
+        _password_use: count_password_use(&server, &session),
         stream,
         client,
         session,
@@ -198,6 +200,11 @@ pub(crate) async fn serve(
         .sessions
         .close_connection(connection.server.data().queues(), client.connection.number);
     report_close(&connection.server, client.address, ended);
+}
+
+/// Counts a connection for the password with which its client has logged in, until the result is dropped.
+fn count_password_use(server: &Server, session: &Session) -> Option<PasswordConnection> {
+    PasswordUse::of(session).map(|used| server.security().password_uses().open(used))
 }
 
 /// Logs why a connection was closed. Only an unusual reason is counted, and gets a warning.
@@ -462,7 +469,8 @@ impl Connection {
                 self._counted =
                     Some(CountedClient::new(server.telemetry().metrics(), (self.stream.is_tls(), session.proven_by())));
                 report_success(&server, self.client, &session);
-                self.session = Arc::new(session);
+                self._password_use = count_password_use(&server, &session);
+                self.session = Arc::from(session);
                 self.login_due = None;
                 Ok(response)
             }

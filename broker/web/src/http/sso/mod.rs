@@ -139,6 +139,7 @@ impl<'a> ConsoleSignOn<'a> {
         let holder = server.security().provider().holder(Some(settings), &settings.tokens, &claims, access_token).await;
         let login = HttpLogin {
             stamp: password_stamp(server, &token.user),
+            password_use: None,
             user: token.user,
             name: holder.name,
             token_groups: holder.groups,
