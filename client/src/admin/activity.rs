@@ -167,6 +167,12 @@ pub enum ProblemCause {
     Quota(String),
 }
 
+/// The responses of the nodes that have answered, and the errors of the others, by node id.
+pub(super) struct NodeActivities {
+    pub(super) responses: BTreeMap<i32, DescribeActivityResponse>,
+    pub(super) unanswered: BTreeMap<i32, Error>,
+}
+
 impl Admin {
     /// Asks all nodes what their clients have done in the last five minutes, and adds it up. This needs the permission to
     /// describe the cluster, and leaves out the topics that the caller may not describe.
@@ -174,11 +180,19 @@ impl Admin {
     /// A node that is silent or has an older release is named in [`Activity::unanswered`]. The call fails if no node
     /// answers, as with Apache Kafka.
     pub async fn activity(&self, query: &ActivityQuery) -> Result<Activity> {
+        let request =
+            DescribeActivityRequest { topic: query.topic.clone(), user: query.user.clone(), only_rotations: false };
+        let NodeActivities { responses, unanswered } = self.activity_of_all_nodes(&request).await?;
+        Ok(Activity { unanswered, ..merged(responses.into_values().collect()) })
+    }
+
+    /// Sends a request to all nodes. Fails if none answers.
+    pub(super) async fn activity_of_all_nodes(&self, request: &DescribeActivityRequest) -> Result<NodeActivities> {
         let cluster = self.find_nodes().await?;
         let mut answers = JoinSet::new();
         for node in cluster.brokers.iter().map(|broker| broker.id) {
             let admin = self.clone();
-            let request = DescribeActivityRequest { topic: query.topic.clone(), user: query.user.clone() };
+            let request = request.clone();
             let is_fenced = cluster.fenced.contains(&node);
             answers.spawn(async move {
                 if is_fenced {
@@ -188,11 +202,13 @@ impl Admin {
             });
         }
 
-        let mut responses = Vec::new();
+        let mut responses = BTreeMap::new();
         let mut unanswered = BTreeMap::new();
         for (node, answer) in answers.join_all().await {
             match answer {
-                Ok(response) => responses.push(response),
+                Ok(response) => {
+                    responses.insert(node, response);
+                }
                 Err(error) => {
                     unanswered.insert(node, error);
                 }
@@ -204,7 +220,7 @@ impl Admin {
         {
             return Err(error.clone());
         }
-        Ok(Activity { unanswered, ..merged(responses) })
+        Ok(NodeActivities { responses, unanswered })
     }
 
     async fn activity_of(&self, node: i32, request: &DescribeActivityRequest) -> Result<DescribeActivityResponse> {

@@ -64,7 +64,8 @@ impl Admin {
         Ok(users)
     }
 
-    /// Creates a user who can log in with these mechanisms, or changes the password for them.
+    /// Creates a user who can log in with these mechanisms, or changes the password for them. That also revokes the old
+    /// password of a rotation: see [`Admin::rotate_password`].
     pub async fn set_password(&self, user: &str, password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
         check_password(password, mechanisms)?;
         // A request may name a user only once.
@@ -131,7 +132,7 @@ impl Admin {
     }
 }
 
-fn check_password(password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
+pub(super) fn check_password(password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
     if password.is_empty() {
         return Err(Error::new(Kind::Config, "the password is empty"));
     }
@@ -145,21 +146,28 @@ fn deletion(user: &str, mechanism: ScramMechanism) -> ScramCredentialDeletion {
     ScramCredentialDeletion { name: user.to_owned(), mechanism: mechanism.number() }
 }
 
-/// Derives a SCRAM credential from a password, with a new random salt. Hashing takes milliseconds, so it runs on a
-/// blocking thread.
+/// Derives a SCRAM credential from a password, with a new random salt.
 async fn derive(user: &str, password: String, mechanism: ScramMechanism) -> ScramCredentialUpsertion {
     let mut random = [0; scram::SALT_BYTES];
     crate::sasl::fill_random(&mut random);
     let salt = scram::salt(random).into_bytes();
-    let name = user.to_owned();
-    let salted_with = salt.clone();
-    let deriving = tokio::task::spawn_blocking(move || mechanism.salted_password(&password, &salted_with, ITERATIONS));
-    let salted_password = deriving.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+    let salted = salted_password(mechanism, password, salt.clone(), ITERATIONS).await;
     ScramCredentialUpsertion {
-        name,
+        name: user.to_owned(),
         mechanism: mechanism.number(),
         iterations: i32::try_from(ITERATIONS.get()).expect("a small number"),
         salt: salt.into(),
-        salted_password: salted_password.into(),
+        salted_password: salted.into(),
     }
+}
+
+/// Returns SCRAM's salted password. Hashing takes milliseconds, so it runs on a blocking thread.
+pub(super) async fn salted_password(
+    mechanism: ScramMechanism,
+    password: String,
+    salt: Vec<u8>,
+    iterations: NonZeroU32,
+) -> Vec<u8> {
+    let deriving = tokio::task::spawn_blocking(move || mechanism.salted_password(&password, &salt, iterations));
+    deriving.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }

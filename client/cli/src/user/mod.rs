@@ -7,6 +7,7 @@ mod import;
 mod list;
 mod logout;
 mod password;
+mod rotation;
 mod show;
 
 use std::path::PathBuf;
@@ -27,8 +28,11 @@ pub enum User {
     List(list::ListArguments),
     /// Create users who log in with a password. They may do nothing until `acl allow`.
     Create(create::CreateArguments),
-    /// Change the password of a user.
+    /// Change the password of a user. With `--keep-old`, rotate it without failed logins.
     Password(password::PasswordArguments),
+    /// Show which clients still use the old password of a user, and revoke it.
+    #[command(subcommand)]
+    Rotation(rotation::RotationVerb),
     /// Create the users of an Apache Kafka cluster with their SCRAM passwords, from a dump of its metadata.
     Import(import::ImportArguments),
     /// End the sessions that a user has in the console.
@@ -57,6 +61,7 @@ pub(crate) async fn run(user: User) -> Result<(), Failure> {
         User::List(arguments) => list::run(arguments).await,
         User::Create(arguments) => create::run(arguments).await,
         User::Password(arguments) => password::run(arguments).await,
+        User::Rotation(verb) => rotation::run(verb).await,
         User::Import(arguments) => import::run(arguments).await,
         User::Logout(arguments) => logout::run(arguments).await,
         User::Delete(arguments) => delete::run(arguments).await,
