@@ -15,6 +15,7 @@ use highwater_protocol::message::Request;
 pub use crate::admin::configs::AdminSynonymsExt;
 pub use crate::admin::epochs::AdminEpochsExt;
 pub use crate::admin::restore_operation::RestoreOperation;
+pub use crate::admin::rotations::is_in_rotation;
 pub use crate::blocking::{BlockingStream, ClientExt};
 pub use crate::cluster::builder::ClientBuilderExt;
 use crate::cluster::{Client, Metadata};

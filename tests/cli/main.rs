@@ -1,6 +1,7 @@
 //! The client commands of `highwater`, run as processes against a broker: their output, effects and exit statuses.
 
 mod apply;
+mod apply_teams;
 mod archive;
 mod backup;
 mod bucket_health;
@@ -34,6 +35,7 @@ mod records;
 mod restore;
 mod restore_advice;
 mod restored_state;
+mod rotation;
 mod schemas;
 mod security;
 mod sign_on;

@@ -43,6 +43,7 @@ mod queues;
 mod registry;
 mod released;
 mod restart;
+mod rotation;
 mod schema_records;
 mod schema_validation;
 mod settings;

@@ -529,7 +529,11 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
             },
         ),
         question(ApiKey::DescribeSubscriptions, &[DESCRIBE_GROUP], |to, at| {
-            to.ask(&DescribeSubscriptionsRequest { names: Some(vec![at.group.clone()]), include_partitions: true });
+            let names = Some(vec![at.group.clone()]);
+            to.ask(&DescribeSubscriptionsRequest { names, include_partitions: true, include_dependents: false });
+        }),
+        about("dependents", ApiKey::DescribeSubscriptions, &[DESCRIBE_CLUSTER], |to, _| {
+            to.ask(&DescribeSubscriptionsRequest { include_dependents: true, ..Default::default() });
         }),
         question(ApiKey::DescribeRemoteStorage, &[DESCRIBE_TOPIC], |to, at| {
             to.ask(&DescribeRemoteStorageRequest { topics: Some(vec![at.topic.clone()]), include_bucket: false });
@@ -570,6 +574,7 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::DescribeSizes, &[], |to, _| to.ask(&DescribeSizesRequest::default())),
         question(ApiKey::DescribeLoad, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeLoadRequest::default())),
         question(ApiKey::ImportUsers, &[ALTER_CLUSTER], |to, _| to.ask(&ImportUsersRequest::default())),
+        question(ApiKey::RotatePassword, &[ALTER_CLUSTER], |to, _| to.ask(&RotatePasswordRequest::default())),
         question(ApiKey::AlterUserGroups, &[ALTER_CLUSTER], |to, _| to.ask(&AlterUserGroupsRequest::default())),
         question(ApiKey::DescribeUserGroups, &[DESCRIBE_CLUSTER], |to, _| {
             to.ask(&DescribeUserGroupsRequest::default())

@@ -149,7 +149,7 @@ pub enum Verb {
     /// List, set and remove the limits for a prefix of names: disk, partitions, schemas and topic settings.
     #[command(subcommand)]
     Limit(limit::LimitCommand),
-    /// Apply topics, settings, users, ACLs, quotas, limits, subscriptions and schemas from a TOML file, and show the difference first.
+    /// Apply topics, settings, users, ACLs, quotas, limits, subscriptions and schemas from TOML files, and show the difference first.
     Apply(apply::ApplyArguments),
     /// Print the topics, settings, users, ACLs, quotas, limits, subscriptions and schemas of a cluster, as a file for `apply`.
     Export(apply::ExportArguments),

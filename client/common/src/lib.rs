@@ -10,6 +10,7 @@ pub mod archive;
 pub mod assignment;
 pub mod cleanup;
 pub mod dead_letters;
+pub mod dependents;
 #[cfg(test)]
 mod differences;
 pub mod health;

@@ -27,6 +27,7 @@ mod remote_storage;
 mod restore;
 pub(crate) mod restore_operation;
 mod results;
+pub(crate) mod rotations;
 mod share_groups;
 mod states;
 mod subscriptions;
@@ -79,6 +80,7 @@ pub use restore::{
     BackupCheck, BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning,
     TopicBackup,
 };
+pub use rotations::{PasswordClient, RotatedPassword, Rotation, Rotations};
 pub use share_groups::ShareGroupOffset;
 pub use states::{ClusterBackupState, GroupState, GroupType, MirroredTopicState, TransactionState};
 pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, SubscriptionSetting};

@@ -108,6 +108,7 @@ const KEYS: &[Row] = &[
     (32021, "DescribeFailedRecords", 0, 0, Some(0)),
     (32022, "DescribeActivity", 0, 0, Some(0)),
     (32023, "DescribeRebalances", 0, 0, Some(0)),
+    (32024, "RotatePassword", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -112,7 +112,7 @@ SUBJECTS = [
     python("share", "tests/interop/share"),
     python("transactions", "tests/interop/test_transactions.py"),
     python("connect", "tests/interop/connect"),
-    python("logins", "tests/interop/test_logins.py tests/interop/test_tools.py"),
+    python("logins", "tests/interop/test_logins.py tests/interop/test_rotation.py tests/interop/test_tools.py"),
     python("registry", "tests/interop/registry", install="tests/interop/registry/install --short"),
     Subject(
         "pipelines",
@@ -176,6 +176,7 @@ SUBJECTS = [
         "simulation",
         ["target/debug/highwater-sim --seeds 1 --seconds 600"],
         [f"{SIMULATOR} --seed $(($(date +%s) + {first})) --seeds 20 --seconds 1800" for first in range(0, 80, 20)]
+        + [f"{SIMULATOR} --ordered --seed $(date +%s) --seeds 10 --seconds 1800"]
         + [f"{SIMULATOR} --sweep --seed $(date +%s) --seeds 500", f"{SIMULATOR} --disk --seed 5001 --seeds 500"],
         computes=True,
     ),

@@ -33,6 +33,8 @@ pub(super) const POSITION_LEVEL: i16 = 6;
 /// The level from which on queues keep their failed records, and the groups that our tools create have defaults of
 /// their own. Older releases would leave the former out of their snapshots, and ignore the latter.
 const SAFE_QUEUES_LEVEL: i16 = 17;
+/// The level from which on a share group can keep the order of keys. Leaders of older releases would ignore the setting.
+const ORDERED_QUEUES_LEVEL: i16 = 17;
 /// The level from which on the controller counts the cluster's uptime, and waits for deletions are stored. Older
 /// releases would leave the uptime out of their snapshots.
 const UPTIME_LEVEL: i16 = 17;
@@ -41,6 +43,11 @@ const UPTIME_LEVEL: i16 = 17;
 const VALIDATED_BATCHES_LEVEL: i16 = 17;
 /// The level from which on the URL of a subscription can be secret. Older releases would deliver nothing for it.
 const SECRET_URLS_LEVEL: i16 = 17;
+/// The level from which on a user can keep an old password beside the new one. Older releases would reject the old one.
+const ROTATIONS_LEVEL: i16 = 17;
+/// The level from which on a subscription stores whether the deletion of its owner has paused it. Older releases would
+/// leave that out of their snapshots.
+const PAUSE_REASONS_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
 /// out of their snapshots.
 const PARTITION_COUNTS_LEVEL: i16 = 17;
@@ -129,14 +136,34 @@ impl Image {
         self.has_formats(SAFE_QUEUES_LEVEL)
     }
 
+    /// Whether all brokers know `share.order`.
+    pub(super) fn has_ordered_queues(&self) -> bool {
+        self.has_formats(ORDERED_QUEUES_LEVEL)
+    }
+
     /// Whether all brokers validate the records of every produced batch.
     pub(crate) fn has_validated_batches(&self) -> bool {
         self.has_formats(VALIDATED_BATCHES_LEVEL)
     }
 
+    /// Rejects a request unless all brokers know password rotations.
+    pub fn check_rotations(&self) -> Result<(), Rejection> {
+        if self.has_formats(ROTATIONS_LEVEL) {
+            return Ok(());
+        }
+        let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
+        let message = format!("keeping an old password needs {FORMATS} {ROTATIONS_LEVEL}: {advice}");
+        Err(Rejection::new(ErrorCode::UnsupportedVersion, message))
+    }
+
     /// Whether all brokers know subscriptions with a secret URL.
     pub(super) fn has_secret_urls(&self) -> bool {
         self.has_formats(SECRET_URLS_LEVEL)
+    }
+
+    /// Whether all brokers store why a subscription is paused.
+    pub(super) fn has_pause_reasons(&self) -> bool {
+        self.has_formats(PAUSE_REASONS_LEVEL)
     }
 
     /// Whether `highwater.version` is finalized at this level or a higher one.

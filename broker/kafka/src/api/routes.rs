@@ -94,7 +94,7 @@ const ROUTES: &[ApiRoute] = routes! {
     ReceiveRecords => plain(queues::receive::handle) [Read Group, Read Topic];
     SettleRecords => plain(queues::settle::handle) [Read Group, Read Topic, AlterConfigs Group];
     AlterSubscriptions => audited(subscriptions::alter::handle) [AlterConfigs Group, Read Group, Read Topic, Write Topic];
-    DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group];
+    DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group, Describe Cluster];
     DescribeRemoteStorage => plain(cluster::remote_storage::describe) [Describe Cluster, Describe Topic];
     RestoreBackup => audited(cluster::restore::handle) [Alter Cluster, Describe Cluster, Delete Topic, Delete Cluster, Describe Topic];
     AlterMirrors => audited(mirrors::alter::handle) [Alter Cluster];
@@ -111,6 +111,7 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeFailedRecords => plain(groups::failed_records::describe) [Describe Group, Describe Topic, Read Topic];
     DescribeActivity => plain(cluster::activity::describe) [Describe Cluster, Describe Topic];
     DescribeRebalances => plain(groups::rebalances::describe) [Describe Group];
+    RotatePassword => audited(access::rotations::handle) [Alter Cluster];
 };
 
 /// Handles ApiVersions. The handler is in this file because its response lists the routes.

@@ -327,6 +327,10 @@ impl<'a> ClusterComparison<'a> {
                 continue;
             };
             match password.read(self.sources.path(*at)) {
+                // Setting one password of a rotation would revoke the other.
+                Ok(password)
+                    if existing.contains(user)
+                        && highwater_client::internal::is_in_rotation(self.admin, user, &password).await? => {}
                 Ok(password) => {
                     self.add(action, "user", user, details, Step::SetPassword { user: user.clone(), password })
                 }

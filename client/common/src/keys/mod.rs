@@ -9,9 +9,11 @@ pub mod limits;
 mod log;
 mod lookup;
 mod matches;
+mod presence;
 
 pub use history::KeyHistory;
 pub use hot::{HotKey, PartitionLoad, TopicLoad, topic_load};
 pub use log::{BlockingThreads, ScanThreads};
 pub use lookup::{KeyLookup, LookupLimits};
 pub use matches::{Key, KeyRecord};
+pub(crate) use presence::{KeyPresence, key_presence};

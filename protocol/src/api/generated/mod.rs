@@ -91,6 +91,7 @@ pub enum ApiKey {
     DescribeFailedRecords = 32021,
     DescribeActivity = 32022,
     DescribeRebalances = 32023,
+    RotatePassword = 32024,
 }
 
 impl ApiKey {
@@ -182,6 +183,7 @@ impl ApiKey {
         Self::DescribeFailedRecords,
         Self::DescribeActivity,
         Self::DescribeRebalances,
+        Self::RotatePassword,
     ];
 
     /// Returns the API key with this number.
@@ -273,6 +275,7 @@ impl ApiKey {
             32021 => Some(Self::DescribeFailedRecords),
             32022 => Some(Self::DescribeActivity),
             32023 => Some(Self::DescribeRebalances),
+            32024 => Some(Self::RotatePassword),
             _ => None,
         }
     }
@@ -366,6 +369,7 @@ impl ApiKey {
             Self::DescribeFailedRecords => "DescribeFailedRecords",
             Self::DescribeActivity => "DescribeActivity",
             Self::DescribeRebalances => "DescribeRebalances",
+            Self::RotatePassword => "RotatePassword",
         }
     }
 
@@ -458,6 +462,7 @@ impl ApiKey {
             Self::DescribeFailedRecords => (0, 0),
             Self::DescribeActivity => (0, 0),
             Self::DescribeRebalances => (0, 0),
+            Self::RotatePassword => (0, 0),
         }
     }
 
@@ -550,6 +555,7 @@ impl ApiKey {
             Self::DescribeFailedRecords => Some(0),
             Self::DescribeActivity => Some(0),
             Self::DescribeRebalances => Some(0),
+            Self::RotatePassword => Some(0),
         }
     }
 }
@@ -647,6 +653,7 @@ macro_rules! with_all_messages {
             DescribeFailedRecordsRequest, DescribeFailedRecordsResponse, highwater;
             DescribeActivityRequest, DescribeActivityResponse, highwater;
             DescribeRebalancesRequest, DescribeRebalancesResponse, highwater;
+            RotatePasswordRequest, RotatePasswordResponse, highwater;
         }
     };
 }

@@ -8,11 +8,12 @@ use crate::message::prelude::*;
 pub struct DescribeActivityRequest {
     pub topic: Option<String>,
     pub user: Option<String>,
+    pub only_rotations: bool,
 }
 
 impl Default for DescribeActivityRequest {
     fn default() -> Self {
-        Self { topic: None, user: None }
+        Self { topic: None, user: None, only_rotations: Default::default() }
     }
 }
 
@@ -25,8 +26,10 @@ impl DescribeActivityRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.only_rotations = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -53,7 +56,17 @@ impl DescribeActivityRequest {
             }
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.only_rotations) {
+                tags.add(0, |inner| {
+                    inner.bool(self.only_rotations);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(!self.only_rotations) {
+            return Err(EncodeError::missing("only_rotations", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -66,6 +79,7 @@ impl DescribeActivityRequest {
         let mut value = Self::default();
         value.topic = chance.option(true, |chance| chance.string());
         value.user = chance.option(true, |chance| chance.string());
+        value.only_rotations = chance.bool();
         let _ = (&chance, version);
         value
     }

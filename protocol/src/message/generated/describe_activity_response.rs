@@ -165,6 +165,7 @@ pub struct DescribeActivityResponse {
     pub topics: Vec<ReportedTopic>,
     pub partitions: Vec<ReportedPartition>,
     pub problems: Vec<ReportedProblem>,
+    pub rotations: Vec<ReportedRotation>,
 }
 
 impl Default for DescribeActivityResponse {
@@ -177,6 +178,7 @@ impl Default for DescribeActivityResponse {
             topics: Default::default(),
             partitions: Default::default(),
             problems: Default::default(),
+            rotations: Default::default(),
         }
     }
 }
@@ -195,8 +197,12 @@ impl DescribeActivityResponse {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => {
+                        value.rotations = inner.array(flexible, 19, |reader| ReportedRotation::read(reader, version))?
+                    }
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -226,7 +232,20 @@ impl DescribeActivityResponse {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.rotations.is_empty()) {
+                tags.add(0, |inner| {
+                    inner.array_length(self.rotations.len(), flexible)?;
+                    for element in &self.rotations {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.rotations.is_empty()) {
+            return Err(EncodeError::missing("rotations", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -244,6 +263,7 @@ impl DescribeActivityResponse {
         value.topics = chance.array(|chance| ReportedTopic::draw(chance, version));
         value.partitions = chance.array(|chance| ReportedPartition::draw(chance, version));
         value.problems = chance.array(|chance| ReportedProblem::draw(chance, version));
+        value.rotations = chance.array(|chance| ReportedRotation::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -519,6 +539,155 @@ impl ReportedProblem {
         value.count = chance.i64();
         value.throttled_ms = chance.i64();
         value.idle_ms = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `ReportedRotation`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct ReportedRotation {
+    pub user: String,
+    pub started_ms: i64,
+    pub ends_ms: i64,
+    pub has_restarted: bool,
+    pub clients: Vec<ReportedPasswordUse>,
+}
+
+impl Default for ReportedRotation {
+    fn default() -> Self {
+        Self {
+            user: Default::default(),
+            started_ms: Default::default(),
+            ends_ms: Default::default(),
+            has_restarted: Default::default(),
+            clients: Default::default(),
+        }
+    }
+}
+
+impl ReportedRotation {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.user = reader.string(flexible)?;
+        value.started_ms = reader.i64()?;
+        value.ends_ms = reader.i64()?;
+        value.has_restarted = reader.bool()?;
+        value.clients = reader.array(flexible, 15, |reader| ReportedPasswordUse::read(reader, version))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.user, flexible)?;
+        writer.i64(self.started_ms);
+        writer.i64(self.ends_ms);
+        writer.bool(self.has_restarted);
+        writer.array_length(self.clients.len(), flexible)?;
+        for element in &self.clients {
+            element.write(writer, version)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl ReportedRotation {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.user = chance.string();
+        value.started_ms = chance.i64();
+        value.ends_ms = chance.i64();
+        value.has_restarted = chance.bool();
+        value.clients = chance.array(|chance| ReportedPasswordUse::draw(chance, version));
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `ReportedPasswordUse`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct ReportedPasswordUse {
+    pub is_new: bool,
+    pub client_id: String,
+    pub address: String,
+    pub connections: i32,
+    pub last_login_ms: i64,
+}
+
+impl Default for ReportedPasswordUse {
+    fn default() -> Self {
+        Self {
+            is_new: Default::default(),
+            client_id: Default::default(),
+            address: Default::default(),
+            connections: Default::default(),
+            last_login_ms: -1,
+        }
+    }
+}
+
+impl ReportedPasswordUse {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.is_new = reader.bool()?;
+        value.client_id = reader.string(flexible)?;
+        value.address = reader.string(flexible)?;
+        value.connections = reader.i32()?;
+        value.last_login_ms = reader.i64()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.bool(self.is_new);
+        writer.string(&self.client_id, flexible)?;
+        writer.string(&self.address, flexible)?;
+        writer.i32(self.connections);
+        writer.i64(self.last_login_ms);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl ReportedPasswordUse {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.is_new = chance.bool();
+        value.client_id = chance.string();
+        value.address = chance.string();
+        value.connections = chance.i32();
+        value.last_login_ms = chance.i64();
         let _ = (&chance, version);
         value
     }

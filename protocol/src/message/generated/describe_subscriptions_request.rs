@@ -8,11 +8,12 @@ use crate::message::prelude::*;
 pub struct DescribeSubscriptionsRequest {
     pub names: Option<Vec<String>>,
     pub include_partitions: bool,
+    pub include_dependents: bool,
 }
 
 impl Default for DescribeSubscriptionsRequest {
     fn default() -> Self {
-        Self { names: None, include_partitions: Default::default() }
+        Self { names: None, include_partitions: Default::default(), include_dependents: Default::default() }
     }
 }
 
@@ -25,8 +26,10 @@ impl DescribeSubscriptionsRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.include_dependents = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -49,7 +52,17 @@ impl DescribeSubscriptionsRequest {
         }
         writer.bool(self.include_partitions);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.include_dependents) {
+                tags.add(0, |inner| {
+                    inner.bool(self.include_dependents);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(!self.include_dependents) {
+            return Err(EncodeError::missing("include_dependents", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -62,6 +75,7 @@ impl DescribeSubscriptionsRequest {
         let mut value = Self::default();
         value.names = chance.option(true, |chance| chance.array(|chance| chance.string()));
         value.include_partitions = chance.bool();
+        value.include_dependents = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -10,6 +10,8 @@ pub struct DescribeSubscriptionsResponse {
     pub error_code: i16,
     pub error_message: Option<String>,
     pub subscriptions: Vec<DescribedSubscription>,
+    pub lists_dependents: bool,
+    pub dependents: Vec<DescribedDependent>,
 }
 
 impl Default for DescribeSubscriptionsResponse {
@@ -19,6 +21,8 @@ impl Default for DescribeSubscriptionsResponse {
             error_code: Default::default(),
             error_message: None,
             subscriptions: Default::default(),
+            lists_dependents: Default::default(),
+            dependents: Default::default(),
         }
     }
 }
@@ -34,8 +38,14 @@ impl DescribeSubscriptionsResponse {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.lists_dependents = inner.bool()?,
+                    1 => {
+                        value.dependents =
+                            inner.array(flexible, 3, |reader| DescribedDependent::read(reader, version))?
+                    }
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -60,7 +70,29 @@ impl DescribeSubscriptionsResponse {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.lists_dependents) {
+                tags.add(0, |inner| {
+                    inner.bool(self.lists_dependents);
+                    Ok(())
+                })?;
+            }
+            if !(self.dependents.is_empty()) {
+                tags.add(1, |inner| {
+                    inner.array_length(self.dependents.len(), flexible)?;
+                    for element in &self.dependents {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(!self.lists_dependents) {
+            return Err(EncodeError::missing("lists_dependents", version));
+        }
+        if !flexible && !(self.dependents.is_empty()) {
+            return Err(EncodeError::missing("dependents", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -75,6 +107,8 @@ impl DescribeSubscriptionsResponse {
         value.error_code = chance.i16();
         value.error_message = chance.option(true, |chance| chance.string());
         value.subscriptions = chance.array(|chance| DescribedSubscription::draw(chance, version));
+        value.lists_dependents = chance.bool();
+        value.dependents = chance.array(|chance| DescribedDependent::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -92,6 +126,7 @@ pub struct DescribedSubscription {
     pub is_paused: bool,
     pub settings: Vec<DescribedSetting>,
     pub partitions: Vec<DescribedDelivery>,
+    pub is_paused_by_deletion: bool,
 }
 
 impl Default for DescribedSubscription {
@@ -105,6 +140,7 @@ impl Default for DescribedSubscription {
             is_paused: Default::default(),
             settings: Default::default(),
             partitions: Default::default(),
+            is_paused_by_deletion: Default::default(),
         }
     }
 }
@@ -124,8 +160,10 @@ impl DescribedSubscription {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.is_paused_by_deletion = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -157,7 +195,17 @@ impl DescribedSubscription {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.is_paused_by_deletion) {
+                tags.add(0, |inner| {
+                    inner.bool(self.is_paused_by_deletion);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(!self.is_paused_by_deletion) {
+            return Err(EncodeError::missing("is_paused_by_deletion", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -176,6 +224,7 @@ impl DescribedSubscription {
         value.is_paused = chance.bool();
         value.settings = chance.array(|chance| DescribedSetting::draw(chance, version));
         value.partitions = chance.array(|chance| DescribedDelivery::draw(chance, version));
+        value.is_paused_by_deletion = chance.bool();
         let _ = (&chance, version);
         value
     }
@@ -341,6 +390,65 @@ impl DescribedDelivery {
         value.in_flight = chance.i32();
         value.last_error = chance.option(true, |chance| chance.string());
         value.last_error_ms = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `DescribedDependent`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedDependent {
+    pub owner: String,
+    pub group: String,
+    pub is_subscription: bool,
+}
+
+impl Default for DescribedDependent {
+    fn default() -> Self {
+        Self { owner: Default::default(), group: Default::default(), is_subscription: Default::default() }
+    }
+}
+
+impl DescribedDependent {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.owner = reader.string(flexible)?;
+        value.group = reader.string(flexible)?;
+        value.is_subscription = reader.bool()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.owner, flexible)?;
+        writer.string(&self.group, flexible)?;
+        writer.bool(self.is_subscription);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedDependent {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.owner = chance.string();
+        value.group = chance.string();
+        value.is_subscription = chance.bool();
         let _ = (&chance, version);
         value
     }
