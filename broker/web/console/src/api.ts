@@ -84,6 +84,7 @@ export type Answers = {
   transactions: TransactionList;
   /** The principals of the members, by the name of their group. */
   "user-groups": { [key: string]: string[] };
+  "user-warnings": string[];
   users: User[];
 };
 
