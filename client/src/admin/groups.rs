@@ -8,6 +8,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_describe_response::Assignment;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use highwater_protocol::message::offset_fetch_response::OffsetFetchResponseGroup;
 use highwater_protocol::message::{
     ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
     Request, offset_fetch_request::OffsetFetchRequestGroup,
@@ -208,6 +209,22 @@ impl Admin {
 
     /// Returns the committed offsets of a group, ordered by topic and partition.
     pub async fn group_offsets(&self, group: &str) -> Result<Vec<CommittedOffset>> {
+        let mut offsets = Vec::new();
+        for topic in self.fetch_offsets(group).await?.topics {
+            for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
+                offsets.push(CommittedOffset {
+                    topic: topic.name.clone(),
+                    partition: partition.partition_index,
+                    offset: partition.committed_offset,
+                });
+            }
+        }
+        offsets.sort();
+        Ok(offsets)
+    }
+
+    /// Returns the coordinator's answer with all offsets of a group.
+    pub(super) async fn fetch_offsets(&self, group: &str) -> Result<OffsetFetchResponseGroup> {
         let lookup = OffsetFetchRequestGroup { group_id: group.to_owned(), topics: None, ..Default::default() };
         // Use topic names: a broker that does not know a new topic yet cannot resolve its id.
         let (_, response) = self
@@ -221,19 +238,7 @@ impl Admin {
         let fetched = offset_fetch_group(response);
         let checked = check_code(fetched.error_code, || format!("looking up the offsets of group {group}"), None);
         checked.needs(&self.client, Operation::Describe, group)?;
-
-        let mut offsets = Vec::new();
-        for topic in fetched.topics {
-            for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
-                offsets.push(CommittedOffset {
-                    topic: topic.name.clone(),
-                    partition: partition.partition_index,
-                    offset: partition.committed_offset,
-                });
-            }
-        }
-        offsets.sort();
-        Ok(offsets)
+        Ok(fetched)
     }
 
     /// Sets the committed offsets of a group. The group must have no active members.
@@ -262,12 +267,20 @@ impl Admin {
             topic_id: metadata.topics.get(name).map(|topic| topic.id).unwrap_or_default(),
             partitions,
         });
-        let request = OffsetCommitRequest {
-            group_id: group.to_owned(),
-            topics: topics.collect(),
-            ..OffsetCommitRequest::default()
-        };
-        let (_, response) = self.call_coordinator(group, &request, offset_commit_code).await?;
+        self.commit_offsets(group, topics.collect(), i16::MAX).await
+    }
+
+    /// Commits offsets for a group without members, with a request whose version is at most `highest`.
+    pub(super) async fn commit_offsets(
+        &self,
+        group: &str,
+        topics: Vec<OffsetCommitRequestTopic>,
+        highest: i16,
+    ) -> Result<()> {
+        let request = OffsetCommitRequest { group_id: group.to_owned(), topics, ..OffsetCommitRequest::default() };
+        let (_, response) = self
+            .call_coordinator_versioned(highest, (KeyType::Group, group), |_| request.clone(), offset_commit_code)
+            .await?;
 
         let what = || format!("setting the offsets of group {group}");
         // Newer versions of the response have the id of a topic in place of its name.

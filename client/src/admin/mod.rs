@@ -18,6 +18,7 @@ mod log_dirs;
 mod mirror_changes;
 mod mirrors;
 mod nodes;
+pub(crate) mod offset_metadata;
 mod offsets;
 mod partitions;
 mod prefix_limits;

@@ -143,6 +143,25 @@ impl ConsumerBatch {
     }
 }
 
+/// Internal methods of [`ConsumerBatch`] that describe the batch as a whole.
+pub trait ConsumerBatchExt {
+    /// Returns the header of the batch as it is stored, which names its producer and sequence numbers.
+    fn header(&self) -> &BatchHeader;
+
+    /// Returns the size of all records after decompression.
+    fn decompressed_bytes(&self) -> usize;
+}
+
+impl ConsumerBatchExt for ConsumerBatch {
+    fn header(&self) -> &BatchHeader {
+        &self.header
+    }
+
+    fn decompressed_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+}
+
 impl<'a> IntoIterator for &'a ConsumerBatch {
     type Item = ConsumerRecordRef<'a>;
     type IntoIter = BatchRecords<'a>;

@@ -10,7 +10,8 @@
 //! - A broker accepts any first sequence number from a producer that it does not know. So nothing is sent after a
 //!   partition's first batch until the broker has acknowledged that one.
 //!
-//! A transactional producer gets its epochs from the coordinator. There, one failed batch fails all that wait.
+//! A transactional producer gets its epochs from the coordinator, and one with given sequence numbers keeps its epoch.
+//! In both, one failed batch fails all that wait.
 
 #[cfg(test)]
 mod tests;
@@ -91,8 +92,10 @@ pub(crate) struct Accumulator {
     identity: Option<ProducerIdentity>,
     /// The sender has stopped, so new records would never be sent.
     has_ended: bool,
-    /// Why the current transaction cannot be committed.
-    transaction_failure: Option<Error>,
+    /// Whether the application has given the producer id and the first sequence numbers.
+    has_given_sequences: bool,
+    /// The failure after which nothing more is sent: in the current transaction, or at all with given sequence numbers.
+    fatal_failure: Option<Error>,
 }
 
 /// The queues by topic. A record finds its queue without allocating a key.
@@ -174,7 +177,8 @@ impl Accumulator {
             next_batch: 0,
             identity: None,
             has_ended: false,
-            transaction_failure: None,
+            has_given_sequences: false,
+            fatal_failure: None,
         }
     }
 
@@ -210,7 +214,7 @@ impl Accumulator {
         if self.has_ended {
             return Err(Error::new(Kind::Closed, "the producer is closed"));
         }
-        if let Some(failure) = &self.transaction_failure {
+        if let Some(failure) = &self.fatal_failure {
             return Err(failure.clone());
         }
         let topic = match self.queues.0.get_mut(record.topic) {
@@ -335,9 +339,21 @@ impl Accumulator {
         self.identity = Some(identity);
     }
 
+    /// Continues as an earlier producer, with the next sequence number of each partition of a topic. Call it before the
+    /// first record.
+    pub(crate) fn set_sequences(&mut self, identity: ProducerIdentity, topic: &str, sequences: &[i32]) {
+        self.identity = Some(identity);
+        self.has_given_sequences = true;
+
+        let queues = self.queues.0.entry(topic.to_owned()).or_insert_with(TopicQueues::new);
+        for (partition, sequence) in (0..).zip(sequences) {
+            queues.queue(topic, partition).next_sequence = *sequence;
+        }
+    }
+
     /// Accepts the records of a new transaction. All batches of the last one must be finished.
     pub(crate) fn begin_transaction(&mut self, identity: ProducerIdentity) {
-        self.transaction_failure = None;
+        self.fatal_failure = None;
         let Some(last) = self.identity.replace(identity).filter(|last| *last != identity) else { return };
         for queue in self.queues.values_mut() {
             // A broker that knows the producer id expects sequence number 0 in a new epoch, so batches need not wait for
@@ -349,11 +365,11 @@ impl Accumulator {
 
     /// Notes why the transaction cannot be committed, unless there is an earlier reason.
     pub(crate) fn fail_transaction(&mut self, error: &Error) {
-        self.transaction_failure.get_or_insert_with(|| error.clone().with_possibly_written(false));
+        self.fatal_failure.get_or_insert_with(|| error.clone().with_possibly_written(false));
     }
 
     pub(crate) fn transaction_failure(&self) -> Option<Error> {
-        self.transaction_failure.clone()
+        self.fatal_failure.clone()
     }
 
     /// Returns the partitions with a batch that can be sent now, the one with the oldest batch first.
@@ -502,7 +518,7 @@ impl Accumulator {
         }
     }
 
-    /// Fails batches that exceed the delivery timeout, or whose transaction has failed.
+    /// Fails the batches that exceed the delivery timeout, and all that wait after a fatal failure.
     pub(crate) fn expire(&mut self, now: Instant) {
         let timeout = self.settings.delivery_timeout;
         self.fail_waiting(
@@ -512,7 +528,7 @@ impl Accumulator {
                 Error::with_cause(Kind::TimedOut, &message, cause)
             },
         );
-        if let Some(failure) = self.transaction_failure() {
+        if let Some(failure) = self.fatal_failure.clone() {
             self.fail_all(&failure);
         }
     }
@@ -547,10 +563,10 @@ impl Accumulator {
     /// none of the remaining batches can have been written with the old epoch.
     fn remove_finished(&mut self, target: &NamedPartition) {
         let Some(queue) = self.queues.get_mut(target) else { return };
-        if self.settings.transactional && self.transaction_failure.is_none() {
+        let stops_at_failure = self.settings.transactional || self.has_given_sequences;
+        if stops_at_failure && self.fatal_failure.is_none() {
             let mut failed = queue.batches.iter().filter(|batch| batch.state == State::Done || queue.has_gap);
-            self.transaction_failure =
-                failed.find_map(|batch| Some(batch.last_error.clone()?.with_possibly_written(false)));
+            self.fatal_failure = failed.find_map(|batch| Some(batch.last_error.clone()?.with_possibly_written(false)));
         }
         queue.batches.retain(|batch| batch.state != State::Done);
 
@@ -561,7 +577,7 @@ impl Accumulator {
         queue.recovering = false;
 
         // With a new epoch, the broker could not recognise a batch that it has already written.
-        if queue.has_gap && !self.settings.transactional && !queue.batches.iter().any(Batch::may_be_written) {
+        if queue.has_gap && !stops_at_failure && !queue.batches.iter().any(Batch::may_be_written) {
             let old = queue.identity.take();
             queue.identity = old.and_then(ProducerIdentity::next);
             if queue.identity.is_none() && self.identity.map(|ours| ours.id) == old.map(|old| old.id) {

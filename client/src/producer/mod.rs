@@ -5,6 +5,7 @@ mod batch;
 mod closing;
 mod delivery;
 mod encoder;
+pub(crate) mod exact;
 mod losses;
 pub mod partitioner;
 mod process;

@@ -524,24 +524,23 @@ impl Sender {
         self.is_requesting_id = true;
         let client = self.client.clone();
         let topic = self.shared.accumulator.lock().topics().next().unwrap_or_default();
-        self.tasks.spawn(async move {
-            let request = InitProducerIdRequest {
-                transactional_id: None,
-                transaction_timeout_ms: i32::MAX,
-                producer_id: -1,
-                producer_epoch: -1,
-            };
-            let identity = client.call_any(&request).await.and_then(|response| {
-                check_code(response.error_code, || "requesting a producer id".to_owned(), None).needs(
-                    &client,
-                    Operation::Write,
-                    &topic,
-                )?;
-                Ok(ProducerIdentity { id: response.producer_id, epoch: response.producer_epoch })
-            });
-            SenderEvent::Identity(identity)
-        });
+        self.tasks.spawn(async move { SenderEvent::Identity(request_identity(&client, &topic).await) });
     }
+}
+
+/// Asks a broker for a new producer id. An error about permissions names `topic`.
+pub(super) async fn request_identity(client: &Client, topic: &str) -> Result<ProducerIdentity> {
+    let request = InitProducerIdRequest {
+        transactional_id: None,
+        transaction_timeout_ms: i32::MAX,
+        producer_id: -1,
+        producer_epoch: -1,
+    };
+    let response = client.call_any(&request).await?;
+
+    let checked = check_code(response.error_code, || "requesting a producer id".to_owned(), None);
+    checked.needs(client, Operation::Write, topic)?;
+    Ok(ProducerIdentity { id: response.producer_id, epoch: response.producer_epoch })
 }
 
 /// Groups batches by topic. The ids are nil if this version of the request has names.

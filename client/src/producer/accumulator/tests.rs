@@ -80,6 +80,29 @@ fn a_batch_lingers_unless_it_is_full_or_flushed() {
 }
 
 #[test]
+fn given_sequence_numbers_continue_and_nothing_follows_a_failure() {
+    let mut accumulator = accumulator(true);
+    let now = Instant::now();
+    accumulator.set_sequences(ProducerIdentity { id: 9, epoch: 0 }, "t", &[40]);
+    let mut deliveries = Vec::new();
+    for text in ["a", "b"] {
+        deliveries.push(push(&mut accumulator, text, now));
+        drop(accumulator.flush());
+    }
+
+    let (number, header) = send(&mut accumulator, 0, now).expect("the first batch");
+    assert_eq!((header.producer_id, header.base_sequence), (9, 40));
+    accumulator.handle_outcome(&partition_zero(), number, rejected(ErrorCode::InvalidRecord), now);
+    assert_eq!(take(&mut accumulator, now), None, "a new epoch would leave a gap");
+
+    accumulator.expire(now);
+    for delivery in deliveries {
+        let error = delivery.now_or_never().expect("has ended").expect_err("has failed");
+        assert_eq!(error.code(), Some(ErrorCode::InvalidRecord));
+    }
+}
+
+#[test]
 fn a_failed_batch_is_retried_before_later_ones() {
     let (mut accumulator, now) = (known_accumulator(), Instant::now());
     let mut deliveries = Vec::new();
