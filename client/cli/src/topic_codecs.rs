@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use highwater_client::admin::{Admin, ConfigResource};
+use highwater_client::admin::{Admin, ConfigEntry, ConfigResource};
 use highwater_client::registry::{Codec, Registry};
 use highwater_client::{Client, ErrorCode, Kind};
 
@@ -53,8 +53,13 @@ impl TopicCodecs {
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => return Ok(None),
             settings => settings?,
         };
-        let value = settings.into_iter().find(|setting| setting.name == SETTING).and_then(|setting| setting.value);
-        let name = value.as_deref().unwrap_or_default().trim().trim_start_matches('.');
-        Ok((!name.is_empty()).then(|| format!(".{name}")))
+        Ok(schema_context(&settings))
     }
+}
+
+/// Returns the context that the settings of a topic name, unless that is the default one.
+pub(crate) fn schema_context(settings: &[ConfigEntry]) -> Option<String> {
+    let value = settings.iter().find(|setting| setting.name == SETTING)?.value.as_deref()?;
+    let name = value.trim().trim_start_matches('.');
+    (!name.is_empty()).then(|| format!(".{name}"))
 }

@@ -21,6 +21,7 @@ use copied_keys::CopiedKeys;
 use delay::{Delay, DelayingTopics};
 use encoding::{Encoders, Schemas};
 use fit::TopicChecks;
+pub(crate) use fit::{SchemaRule, TopicRules};
 use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{
@@ -32,6 +33,7 @@ use highwater_common::{units, wording};
 use resume::{EarlierRun, ResumePoint, ResumeTracker};
 use serde_json::json;
 use tokio::sync::mpsc;
+pub(crate) use topics::wait_for_partitions;
 use topics::{KnownTopics, Source};
 
 use crate::connect::Connect;
@@ -78,8 +80,8 @@ Examples:
   echo 'call back' | highwater produce jobs --delay 10m
   # Encode each line of JSON with the latest schema
   highwater produce orders orders.jsonl --schema orders-value
-  # Copy a topic with its partitions and settings
-  highwater consume orders -e | highwater produce copy --input json --create";
+  # Change records on their way to another topic; see also `topic copy`
+  highwater consume orders -e | ./mask | highwater produce masked --input json";
 
 /// Arguments of `produce`.
 #[derive(clap::Args, Clone, Debug)]
@@ -221,7 +223,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let source = source(&arguments).await?;
     let copied_keys = arguments.partition.is_none().then(|| CopiedKeys::new(client.admin(), source.clone()));
     let source = source.unwrap_or_else(|| client.admin());
-    let topics = arguments.create.then(|| KnownTopics::new(client.admin(), source, is_delayed));
+    let topics = arguments.create.then(|| KnownTopics::new(&arguments, client.admin(), source));
 
     let mut delaying = DelayingTopics::new(client.admin());
     if is_checked_now && is_delayed {
@@ -451,7 +453,7 @@ struct RecordSender<'a> {
     arguments: &'a ProduceArguments,
     producer: &'a Producer,
     /// Creates missing topics. It is `None` without `--create`.
-    topics: Option<KnownTopics>,
+    topics: Option<KnownTopics<'a>>,
     delaying: DelayingTopics,
     /// Encodes keys and values. It is `None` if no schema is used.
     encoders: Option<Encoders>,

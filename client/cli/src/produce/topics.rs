@@ -4,15 +4,19 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_client::admin::{Admin, ChangeMode, ConfigResource, NewTopic};
-use highwater_client::{Error, ErrorCode};
+use highwater_client::admin::{Admin, ChangeMode, ConfigEntry, ConfigResource, NewTopic};
+use highwater_client::registry::{SoftDeleted, in_context};
+use highwater_client::{Error, ErrorCode, Topic};
 use highwater_common::cleanup::Cleanup;
 use highwater_common::record::CliRecord;
 use highwater_common::wording;
 use tokio::time::Instant;
 
+use super::ProduceArguments;
+use super::fit::{TopicRules, warn_unchecked};
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
+use crate::topic_codecs::schema_context;
 
 /// How long to wait until a broker knows all partitions of a new topic.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -39,7 +43,8 @@ impl Source {
 }
 
 /// The topics that exist or were created.
-pub(super) struct KnownTopics {
+pub(super) struct KnownTopics<'a> {
+    arguments: &'a ProduceArguments,
     admin: Admin,
     /// The cluster that the records come from.
     source: Admin,
@@ -48,9 +53,9 @@ pub(super) struct KnownTopics {
     known: HashMap<Arc<str>, KnownTopic>,
 }
 
-impl KnownTopics {
-    pub(super) fn new(admin: Admin, source: Admin, is_delayed: bool) -> Self {
-        Self { admin, source, is_delayed, known: HashMap::new() }
+impl<'a> KnownTopics<'a> {
+    pub(super) fn new(arguments: &'a ProduceArguments, admin: Admin, source: Admin) -> Self {
+        Self { arguments, admin, source, is_delayed: arguments.delay.is_set(), known: HashMap::new() }
     }
 
     /// Creates a topic if it is missing. If this command created it, adds partitions up to `partition`.
@@ -65,7 +70,7 @@ impl KnownTopics {
             Some(known) if known.partitions >= needed || !known.is_new => {}
             Some(known) => {
                 self.admin.create_partitions(topic, needed, ChangeMode::Apply).await?;
-                known.partitions = wait_for_partitions(&self.admin, topic, needed).await?;
+                known.partitions = count(&wait_for_partitions(&self.admin, topic, needed).await?);
             }
             None => {
                 let found = self.find_or_create(topic, needed, source).await?;
@@ -98,7 +103,9 @@ impl KnownTopics {
             match self.source.describe_topic(&source.topic).await {
                 Ok(found) => {
                     partitions = count(&found).max(needed);
-                    new = self.with_source_settings(&source.topic, new).await?;
+                    let settings = self.source_settings(&source.topic).await?;
+                    self.check_subjects(topic, &source.topic, &settings).await?;
+                    new = with_settings(new, settings);
                 }
                 Err(error) if source.is_copied && is_missing(&error) => {
                     return Err(unknown_source(topic, &source.topic));
@@ -116,20 +123,63 @@ impl KnownTopics {
         match self.admin.create_topic(new, false).await {
             Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => Err(error.into()),
             created => {
-                let partitions = wait_for_partitions(&self.admin, topic, partitions).await?;
+                let partitions = count(&wait_for_partitions(&self.admin, topic, partitions).await?);
                 Ok(KnownTopic { partitions, is_new: created.is_ok() })
             }
         }
     }
 
-    /// Adds the settings of the source. With a shorter retention, old records would expire as soon as they are copied.
-    async fn with_source_settings(&self, source: &str, new: NewTopic) -> Result<NewTopic, Failure> {
-        let settings = self.source.describe_configs(&ConfigResource::Topic(source.to_owned()), None, false).await?;
-        let own = settings.into_iter().filter(|setting| SettingSource::of(setting) == SettingSource::Topic);
-        let own = own.filter(|setting| !self.is_delayed || setting.name != super::delay::SETTING);
-        let own = own.filter_map(|setting| Some((setting.name, setting.value?)));
-        Ok(own.fold(new, |new, (name, value)| new.config(name, value)))
+    /// Returns the settings that a copy gets. With a shorter retention, old records would expire as soon as they are copied.
+    async fn source_settings(&self, source: &str) -> Result<Vec<ConfigEntry>, Failure> {
+        let mut settings = self.source.describe_configs(&ConfigResource::Topic(source.to_owned()), None, false).await?;
+        settings.retain(|setting| SettingSource::of(setting) == SettingSource::Topic);
+        settings.retain(|setting| !self.is_delayed || setting.name != super::delay::SETTING);
+        Ok(settings)
     }
+
+    /// Fails if a new topic with these settings would validate schemas without having a subject, and so reject every record.
+    async fn check_subjects(&self, topic: &str, source: &str, settings: &[ConfigEntry]) -> Result<(), Failure> {
+        let rules = TopicRules::new(settings, None).schemas;
+        if rules.is_empty() {
+            return Ok(());
+        }
+
+        let context = schema_context(settings);
+        let subjects = match self.subjects(context.as_deref()).await {
+            Ok(subjects) => subjects,
+            Err(failure) => {
+                warn_unchecked("their schemas", &failure.to_string());
+                return Ok(());
+            }
+        };
+
+        let prefix = in_context(context.as_deref(), "");
+        for rule in rules {
+            let mut names = subjects.iter().map(|subject| subject.strip_prefix(&prefix).unwrap_or(subject));
+            if !names.any(|subject| rule.may_use(topic, subject)) {
+                return Err(Failure::Error(format!(
+                    "{topic} would validate the schema of each {} as {source} does, and has no subject, so it would reject the \
+                     records: run `highwater topic copy {source} {topic}`, which brings the schemas along, or create {topic} first",
+                    rule.part.name()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    async fn subjects(&self, context: Option<&str>) -> Result<Vec<String>, Failure> {
+        let registry = self.arguments.schemas.registry.open(&self.arguments.connect).await?;
+        Ok(registry.subjects(context, SoftDeleted::Exclude).await?)
+    }
+}
+
+fn with_settings(mut new: NewTopic, settings: Vec<ConfigEntry>) -> NewTopic {
+    for ConfigEntry { name, value, .. } in settings {
+        if let Some(value) = value {
+            new = new.config(name, value);
+        }
+    }
+    new
 }
 
 fn unknown_source(topic: &str, source: &str) -> Failure {
@@ -138,7 +188,7 @@ fn unknown_source(topic: &str, source: &str) -> Failure {
     ))
 }
 
-fn count(topic: &highwater_client::Topic) -> i32 {
+fn count(topic: &Topic) -> i32 {
     i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
 }
 
@@ -146,12 +196,12 @@ fn is_missing(error: &Error) -> bool {
     error.code() == Some(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// Waits until a topic has at least this many partitions, and returns their number.
-async fn wait_for_partitions(admin: &Admin, topic: &str, needed: i32) -> Result<i32, Failure> {
+/// Waits until a topic has at least this many partitions, and returns it.
+pub(crate) async fn wait_for_partitions(admin: &Admin, topic: &str, needed: i32) -> Result<Topic, Failure> {
     let deadline = Instant::now() + CREATE_TIMEOUT;
     loop {
         match admin.describe_topic(topic).await {
-            Ok(found) if count(&found) >= needed.max(1) => return Ok(count(&found)),
+            Ok(found) if count(&found) >= needed.max(1) => return Ok(found),
             Err(error) if !is_missing(&error) => return Err(error.into()),
             _ if Instant::now() >= deadline => {
                 return Err(Failure::TimedOut(format!(

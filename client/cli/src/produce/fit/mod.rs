@@ -15,8 +15,9 @@ use highwater_common::record::CliRecord;
 use highwater_common::wording;
 
 use self::losses::Losses;
-use self::rules::TopicRules;
+pub(crate) use self::rules::TopicRules;
 use self::schemas::SchemaChecks;
+pub(crate) use self::schemas::SchemaRule;
 use super::{ProduceArguments, codec, with_create_hint};
 use crate::failure::Failure;
 use crate::{confirm, now_ms};

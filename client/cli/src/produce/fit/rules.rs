@@ -17,7 +17,7 @@ use crate::produce::delay;
 /// A delivery time below this value (in 2001) was probably given in seconds instead of milliseconds.
 const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
 
-pub(super) struct TopicRules {
+pub(crate) struct TopicRules {
     /// Whether the topic is yet to be created, with the partitions that its records name.
     pub is_new: bool,
     pub partitions: usize,
@@ -27,16 +27,16 @@ pub(super) struct TopicRules {
     max_decompressed_bytes: usize,
     /// The topic's compression codec, or `None` if it keeps the producer's.
     compression: Option<Compression>,
-    has_append_time: bool,
+    pub has_append_time: bool,
     before_max_ms: i64,
     after_max_ms: i64,
-    delays_delivery: bool,
+    pub delays_delivery: bool,
 }
 
 impl TopicRules {
     /// Derives the rules from a topic's settings. Settings that the broker does not report impose no limit.
     /// `partitions` is `None` for a topic that is yet to be created.
-    pub(super) fn new(settings: &[ConfigEntry], partitions: Option<usize>) -> Self {
+    pub(crate) fn new(settings: &[ConfigEntry], partitions: Option<usize>) -> Self {
         let value = |name: &str| {
             let setting = settings.iter().find(|setting| setting.name == name);
             setting.and_then(|setting| setting.value.as_deref()).unwrap_or_default().trim().to_ascii_lowercase()
@@ -64,7 +64,7 @@ impl TopicRules {
     }
 
     /// Checks whether the topic would accept a record. The error says why it would not.
-    pub(super) fn check(&self, record: &CliRecord, compression: Compression, now_ms: i64) -> Result<(), String> {
+    pub(crate) fn check(&self, record: &CliRecord, compression: Compression, now_ms: i64) -> Result<(), String> {
         if self.cleanup.compacts && record.key.is_none() {
             return Err(format!(
                 "the record has no key, and {} is compacted: give each one a key, as with --key-column",
@@ -83,7 +83,7 @@ impl TopicRules {
 
     /// Whether retention would delete a record soon because of its old timestamp. A record with a current timestamp
     /// passes even if the topic's retention is only minutes.
-    pub(super) fn is_too_old(&self, record: &CliRecord, now_ms: i64) -> bool {
+    pub(crate) fn is_too_old(&self, record: &CliRecord, now_ms: i64) -> bool {
         let Some(retention_ms) = self.cleanup.retention_ms else { return false };
         self.timestamp(record, now_ms).saturating_add(retention_ms) < now_ms + SOON_MS.min(retention_ms / 2)
     }

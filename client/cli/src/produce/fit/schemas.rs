@@ -6,8 +6,8 @@ use std::sync::Arc;
 use highwater_client::Client;
 use highwater_client::internal::CodecExt;
 use highwater_common::record::CliRecord;
-use highwater_schema::RecordError;
 use highwater_schema::frame::{self, Part, SchemaId};
+use highwater_schema::{RecordError, Schema};
 
 use super::warn_unchecked;
 use crate::failure::Failure;
@@ -16,13 +16,15 @@ use crate::produce::ProduceArguments;
 use crate::topic_codecs::TopicCodecs;
 
 /// What a topic demands of keys, or of values.
-pub(super) struct SchemaRule {
-    part: Part,
+#[derive(Clone, Copy)]
+pub(crate) struct SchemaRule {
+    pub(crate) part: Part,
     checks_payload: bool,
     strategy: Strategy,
 }
 
 /// How the subject of a record is named.
+#[derive(Clone, Copy)]
 enum Strategy {
     Topic,
     Record,
@@ -74,6 +76,30 @@ impl SchemaRule {
         }
         rules
     }
+
+    /// Checks a payload if the rule demands that. Returns the subject in which `topic` looks for the payload's schema.
+    pub(crate) fn subject(&self, topic: &str, schema: &Schema, payload: &[u8]) -> Result<String, RecordError> {
+        if self.checks_payload {
+            schema.validate(payload)?;
+        }
+
+        let type_name = || schema.record_name(payload)?.ok_or_else(|| RecordError("its schema has no name".to_owned()));
+        Ok(match self.strategy {
+            Strategy::Topic => format!("{topic}-{}", self.part.name()),
+            Strategy::Record => type_name()?,
+            Strategy::TopicRecord => format!("{topic}-{}", type_name()?),
+        })
+    }
+
+    /// Whether `topic` may look for the schemas of some records in this subject.
+    pub(crate) fn may_use(&self, topic: &str, subject: &str) -> bool {
+        let after_topic = subject.strip_prefix(topic).and_then(|rest| rest.strip_prefix('-'));
+        match self.strategy {
+            Strategy::Topic => after_topic == Some(self.part.name()),
+            Strategy::Record => true,
+            Strategy::TopicRecord => after_topic.is_some(),
+        }
+    }
 }
 
 impl<'a> SchemaChecks<'a> {
@@ -122,17 +148,8 @@ impl<'a> SchemaChecks<'a> {
             Failure::NotFound(why) => Misfit::Rejected(why),
             failure => Misfit::NoRegistry(failure),
         })?;
-        if rule.checks_payload {
-            schema.validate(&payload)?;
-        }
 
-        let type_name =
-            || schema.record_name(&payload)?.ok_or_else(|| Misfit::Rejected("its schema has no name".to_owned()));
-        let subject = match rule.strategy {
-            Strategy::Topic => format!("{topic}-{}", rule.part.name()),
-            Strategy::Record => type_name()?,
-            Strategy::TopicRecord => format!("{topic}-{}", type_name()?),
-        };
+        let subject = rule.subject(topic, &schema, &payload)?;
         if self.registered.insert((Arc::clone(topic), id, subject.clone())) {
             let subjects = codec.subjects(id).await.map_err(|error| Misfit::NoRegistry(error.into()))?;
             let in_context = format!(":{subject}");
