@@ -85,7 +85,6 @@ impl Progress {
     }
 
     /// Sets the number of items that are still to do.
-    #[cfg(feature = "archive")]
     pub(crate) fn set_left(&self, count: u64) {
         if let Some(counts) = &self.counts {
             counts.left.store(count, Ordering::Relaxed);

@@ -78,13 +78,25 @@ impl RegistryFlags {
 
     async fn open_with(&self, connect: &Connect, is_login_for_url: bool) -> Result<Registry, Failure> {
         let prober = connect.builder()?.prober()?;
-        let (url, properties) = self.url_and_properties(&connect.properties()?.of_registry)?;
+        let flag = format!("--registry URL or {VARIABLE}");
+        self.open_beside(&prober, &connect.properties()?.of_registry, is_login_for_url, &flag).await
+    }
+
+    /// Opens the registry of the cluster that `prober` connects to. `flag` tells the user how to name one.
+    pub(crate) async fn open_beside(
+        &self,
+        prober: &Prober,
+        properties: &[RegistryProperty],
+        is_login_for_url: bool,
+        flag: &str,
+    ) -> Result<Registry, Failure> {
+        let (url, properties) = self.url_and_properties(properties)?;
         let mut builder = match url {
             Some(url) => Registry::builder(&url)?,
-            None => Registry::builder(&discover(&prober).await?)?,
+            None => Registry::builder(&discover(prober, flag).await?)?,
         };
 
-        let is_own_host = is_login_for_url || builder.hosts().all(|(host, _)| is_bootstrap_host(&prober, host));
+        let is_own_host = is_login_for_url || builder.hosts().all(|(host, _)| is_bootstrap_host(prober, host));
         let is_https = builder.hosts().all(|(_, is_https)| is_https);
         if !properties.iter().any(|(name, _)| name.starts_with("ssl.")) {
             builder = builder.tls(if is_own_host { prober.tls() } else { prober.tls().for_other_hosts() });
@@ -158,13 +170,12 @@ fn with_properties(
 }
 
 /// Returns the URLs of the bootstrap servers that serve a registry.
-async fn discover(prober: &Prober) -> Result<String, Failure> {
+async fn discover(prober: &Prober, flag: &str) -> Result<String, Failure> {
     let results = join_all(prober.bootstrap().iter().map(|address| url_of_node(prober, address))).await;
     let urls: Vec<&str> = results.iter().flatten().map(String::as_str).collect();
     if urls.is_empty() {
         let reasons: Vec<String> = results.into_iter().filter_map(Result::err).map(|why| why.to_string()).collect();
-        let advice = format!("name one with --registry URL or {VARIABLE}");
-        return Err(Failure::error(format!("found no schema registry ({}): {advice}", reasons.join("; "))));
+        return Err(Failure::error(format!("found no schema registry ({}): name one with {flag}", reasons.join("; "))));
     }
     Ok(urls.join(","))
 }

@@ -1,4 +1,4 @@
-//! The flags of `consume` that filter records, as the parameters of the HTTP routes do.
+//! The flags of `consume` and `topic copy` that filter records, as the parameters of the HTTP routes do.
 
 use bytes::Bytes;
 use highwater_client::ConsumerRecord;
@@ -9,32 +9,40 @@ use highwater_protocol::records::record::Record;
 use crate::failure::Failure;
 use crate::output;
 
-/// Conditions that a printed record must all meet. Groups have none, because they would consume what is not printed.
+/// The ids of the flags of [`Conditions`]. Groups allow none, because they would consume what is not printed.
+pub(super) const FLAGS: [&str; 4] = ["with_key", "with_text", "with_header", "with_field"];
+
+/// Conditions that a record must all meet.
 #[derive(clap::Args, Clone, Debug)]
-pub(super) struct Conditions {
-    /// Print only records with exactly this key.
-    #[arg(long = "key", value_name = "KEY", conflicts_with_all = ["group", "share"])]
+pub(crate) struct Conditions {
+    /// Take only records with exactly this key.
+    #[arg(long = "key", value_name = "KEY")]
     with_key: Option<String>,
-    /// Print only records that contain this text in their key, value or headers; repeat for several.
-    #[arg(long = "text", value_name = "TEXT", conflicts_with_all = ["group", "share"])]
+    /// Take only records that contain this text in their key, value or headers; repeat for several.
+    #[arg(long = "text", value_name = "TEXT")]
     with_text: Vec<String>,
-    /// Print only records with this header; repeat for several.
-    #[arg(long = "header", value_name = "NAME[=VALUE]", conflicts_with_all = ["group", "share"])]
+    /// Take only records with this header; repeat for several.
+    #[arg(long = "header", value_name = "NAME[=VALUE]")]
     with_header: Vec<String>,
-    /// Print only records whose JSON value meets a comparison, as in 'price > 400'; repeat for several.
-    #[arg(long = "where", value_name = "COMPARISON", conflicts_with_all = ["group", "share"])]
+    /// Take only records whose JSON value meets a comparison, as in 'price > 400'; repeat for several.
+    #[arg(long = "where", value_name = "COMPARISON")]
     with_field: Vec<String>,
 }
 
 impl Conditions {
-    pub(super) fn filter(&self) -> Result<Filter, Failure> {
-        let mut filter = Filter::default();
-        for (kind, texts) in [
+    /// Returns each kind of condition with its texts.
+    pub(crate) fn by_kind(&self) -> [(&'static str, &[String]); 4] {
+        [
             ("key", self.with_key.as_slice()),
             ("text", self.with_text.as_slice()),
             ("header", self.with_header.as_slice()),
             ("where", self.with_field.as_slice()),
-        ] {
+        ]
+    }
+
+    pub(crate) fn filter(&self) -> Result<Filter, Failure> {
+        let mut filter = Filter::default();
+        for (kind, texts) in self.by_kind() {
             for text in texts {
                 filter
                     .add(kind, text)
@@ -46,7 +54,7 @@ impl Conditions {
 }
 
 /// Whether a record passes a filter. A key that was decoded to a JSON string is compared without its quotes.
-pub(super) fn passes(filter: &Filter, record: &ConsumerRecord, key_decoding: &Decoding) -> bool {
+pub(crate) fn passes(filter: &Filter, record: &ConsumerRecord, key_decoding: &Decoding) -> bool {
     if filter.is_empty() {
         return true;
     }

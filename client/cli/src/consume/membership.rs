@@ -30,7 +30,7 @@ const PIPE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Membership {
     /// Join this consumer group, and commit the records that the next program has read.
-    #[arg(short, long, value_name = "GROUP")]
+    #[arg(short, long, value_name = "GROUP", conflicts_with_all = super::conditions::FLAGS)]
     pub(super) group: Option<String>,
     /// Join with this group protocol.
     #[arg(long, value_enum, default_value_t, ignore_case = true, requires = "group")]

@@ -24,7 +24,7 @@ use crate::format::Format;
 use crate::names::TopicNames;
 use crate::now_ms;
 use crate::registry::RegistryFlags;
-use conditions::Conditions;
+pub(crate) use conditions::{Conditions, passes};
 use membership::Membership;
 use printer::Printer;
 
@@ -64,6 +64,7 @@ pub struct ConsumeArguments {
     membership: Membership,
     /// Join this share group, whose members take the records one by one. Accept what the next program has read.
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "protocol", "instance_id", "regex", "partitions"])]
+    #[arg(conflicts_with_all = conditions::FLAGS)]
     share: Option<String>,
     /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, … [default: start]
     #[arg(short, long, value_name = "RANGE", allow_hyphen_values = true, value_parser = range)]
@@ -177,7 +178,7 @@ pub(crate) async fn run(arguments: ConsumeArguments) -> Result<(), Failure> {
 }
 
 /// Says that a partition is read only up to its last stable offset, although it has more records.
-fn warn_of_open_transaction(topic: &str, partition: i32, offset: i64) {
+pub(crate) fn warn_of_open_transaction(topic: &str, partition: i32, offset: i64) {
     eprintln!(
         "highwater: {topic}-{partition} has an open transaction at offset {offset}; stopping there. \
          See `highwater txn list --topic {topic}`"

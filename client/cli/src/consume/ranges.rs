@@ -31,20 +31,14 @@ impl PartitionRange {
 pub(super) struct Filter {
     /// The first offset that was asked for. A shorter log is read from its end on until it has grown that far.
     first_offset: i64,
-    /// The timestamps that were asked for. A log need not be in the order of its timestamps, so the offsets that belong to
-    /// two times do not enclose exactly the records between them.
+    /// The timestamps that were asked for.
     times: Range<i64>,
 }
 
 impl Filter {
     pub(super) fn new(range: OffsetRange) -> Self {
         let first_offset = if let Position::Offset(offset) = range.begin { offset } else { 0 };
-        let times = match (range.begin, range.end) {
-            (Position::Time(begin), Some(Position::Time(end))) => begin..end,
-            (_, Some(Position::Time(end))) => i64::MIN..end,
-            _ => i64::MIN..i64::MAX,
-        };
-        Self { first_offset, times }
+        Self { first_offset, times: range.times() }
     }
 
     pub(super) fn matches(&self, record: &ConsumerRecord) -> bool {

@@ -11,6 +11,7 @@ mod status;
 mod verify;
 
 use highwater_client::Client;
+pub(crate) use source::SourceFlags;
 
 use crate::connect::Connect;
 use crate::failure::Failure;

@@ -1,4 +1,5 @@
-//! The arguments that say how to reach the source. They become settings of a mirror, or a client for `verify`.
+//! The arguments that say how to reach the source. They become settings of a mirror, or a client for `verify` and
+//! `topic copy`.
 //!
 //! Nothing that is meant for this cluster is used here, so that its login never goes to the source.
 
@@ -34,7 +35,7 @@ pub(super) type MirrorSettings = BTreeMap<String, Option<String>>;
 /// How to connect to the source.
 #[derive(clap::Args, Clone, PartialEq, Default)]
 #[command(next_help_heading = "The source")]
-pub(super) struct SourceFlags {
+pub(crate) struct SourceFlags {
     /// Connect to these brokers of the source first, separated by commas.
     #[arg(long, value_name = "HOST[:PORT]")]
     source: Option<String>,
@@ -63,14 +64,41 @@ impl std::fmt::Debug for SourceFlags {
     }
 }
 
+/// A source cluster that a command reads by itself.
+pub(crate) struct SourceCluster {
+    pub(crate) client: Client,
+    /// The source's schema registry, or why there is none.
+    pub(crate) registry: Result<Registry, Failure>,
+}
+
 impl SourceFlags {
+    /// Whether any of these flags is given.
+    pub(crate) fn is_given(&self) -> bool {
+        *self != Self::default()
+    }
+
+    /// Connects to the source that the flags name, and looks for its registry unless `registry` is its URL.
+    pub(crate) async fn open(&self, registry: Option<&str>) -> Result<SourceCluster, Failure> {
+        let file = self.read_file()?;
+        let builder = self.builder_with_login(&file.of_file)?;
+        for warning in unused_security(&file.of_file, &builder, "this command") {
+            eprintln!("{warning}");
+        }
+
+        let client = builder.clone().connect().await.map_err(about_source)?;
+        let prober = builder.prober().map_err(about_source)?;
+        let flags = RegistryFlags::at(registry);
+        let registry = flags.open_beside(&prober, &file.of_registry, false, "--source-registry URL").await;
+        Ok(SourceCluster { client, registry })
+    }
+
     /// Returns the settings for the source and for its registry, as far as the arguments name them. Files are read here, because a
     /// node reads none for a client.
     pub(super) fn settings(&self, registry: Option<&str>) -> Result<MirrorSettings, Failure> {
         let file = self.read_file()?;
         let mut settings = MirrorSettings::new();
         let mut source = None;
-        if *self != Self::default() {
+        if self.is_given() {
             let (mut builder, of_tokens) = self.builder(&file.of_file)?;
             if !of_tokens.is_empty() {
                 // Only the nodes get tokens.
@@ -107,15 +135,7 @@ impl SourceFlags {
             properties.extend(self.stored_properties(mirror)?);
         }
 
-        let (mut builder, of_tokens) = self.builder(&properties)?;
-        if !of_tokens.is_empty() {
-            // As on the nodes, the CA of the source counts for its identity provider.
-            let of_source = source_properties(&with_stand_in(builder.clone()).prober().map_err(about_source)?)?;
-            let ca_pem = of_source.into_iter().find(|(name, _)| name == "ssl.ca.pem").map(|(_, pem)| pem);
-            let login = source_token::login(&of_tokens, ca_pem)?.expect("the properties are those of a token");
-            builder = builder.sasl(login);
-        }
-        let client = builder.create_topics(false).connect().await.map_err(about_source)?;
+        let client = self.builder_with_login(&properties)?.connect().await.map_err(about_source)?;
         let id = client.metadata(Some(&[])).await.map_err(about_source)?.cluster_id.unwrap_or_default();
         if id != mirror.source_cluster_id {
             let Mirror { name, source_cluster_id, .. } = mirror;
@@ -124,6 +144,19 @@ impl SourceFlags {
             )));
         }
         Ok(client)
+    }
+
+    /// Returns a client builder for the source cluster that also fetches tokens, if the login needs them.
+    fn builder_with_login(&self, properties: &[(String, String)]) -> Result<ClientBuilder, Failure> {
+        let (mut builder, of_tokens) = self.builder(properties)?;
+        if !of_tokens.is_empty() {
+            // As on the nodes, the CA of the source counts for its identity provider.
+            let of_source = source_properties(&with_stand_in(builder.clone()).prober().map_err(about_source)?)?;
+            let ca_pem = of_source.into_iter().find(|(name, _)| name == "ssl.ca.pem").map(|(_, pem)| pem);
+            let login = source_token::login(&of_tokens, ca_pem)?.expect("the properties are those of a token");
+            builder = builder.sasl(login);
+        }
+        Ok(builder.create_topics(false))
     }
 
     fn stored_properties(&self, mirror: &Mirror) -> Result<Vec<(String, String)>, Failure> {

@@ -5,6 +5,8 @@
 //! `1764000000000` in milliseconds. An END that is a bare duration counts from BEGIN, as in `@2026-11-24:1h`, and one in the future is
 //! awaited. `s@MS` and `e@MS` work as in kcat.
 
+use std::ops::Range;
+
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 
@@ -29,6 +31,16 @@ impl OffsetRange {
             return Err(format!("{text} ends before it begins: write BEGIN:END, as in 3:5"));
         }
         Ok(range)
+    }
+
+    /// Returns the timestamps that records of this range may have. A log need not be in the order of its timestamps, so
+    /// the offsets that belong to two times do not enclose exactly the records between them.
+    pub fn times(&self) -> Range<i64> {
+        match (self.begin, self.end) {
+            (Position::Time(begin), Some(Position::Time(end))) => begin..end,
+            (_, Some(Position::Time(end))) => i64::MIN..end,
+            _ => i64::MIN..i64::MAX,
+        }
     }
 
     fn is_reversed(&self) -> bool {
