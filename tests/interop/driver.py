@@ -4,7 +4,7 @@ Each client is one process that answers requests, one JSON object a line:
 
   metadata  topic                                   {"brokers", "partitions"}
   create    topic, partitions
-  produce   topic, partition, codec, acks, idempotent, file
+  produce   topic, partition, codec, acks, idempotent, file; in Java, confluent-kafka and sarama, partition -1 is the default partitioner
   oversize  topic, size                             {"refused": the client's name for the broker's error}
   consume   topic, partitions, start, count         {"records"}; start: "earliest", {"offset": n}, {"timestamp": ms}
   latest    topic, file                             {"end", "records"}: starts at the end, then produces the file

@@ -83,7 +83,9 @@ func (s saramaClient) send(asked request, records []record) error {
 	config.Producer.Idempotent = asked.Idempotent
 	config.Net.MaxOpenRequests = 1
 	config.Producer.MaxMessageBytes = oversizeLimit
-	config.Producer.Partitioner = sarama.NewManualPartitioner
+	if asked.Partition >= 0 {
+		config.Producer.Partitioner = sarama.NewManualPartitioner
+	}
 	config.Producer.Flush.Frequency = 5 * time.Millisecond
 	config.Producer.Return.Successes = true
 	producer, err := sarama.NewSyncProducer(s.bootstrap, config)

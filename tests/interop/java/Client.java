@@ -192,7 +192,7 @@ public final class Client {
         for (JsonNode one : JSON.readTree(new File(file))) {
             Long timestamp = one.hasNonNull("timestamp") ? one.get("timestamp").asLong() : null;
             ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(
-                topic, partition, timestamp, unhex(one.get("key")), unhex(one.get("value")));
+                topic, partition < 0 ? null : partition, timestamp, unhex(one.get("key")), unhex(one.get("value")));
             for (JsonNode header : one.get("headers")) {
                 record.headers().add(header.get(0).asText(), unhex(header.get(1)));
             }
