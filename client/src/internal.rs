@@ -14,6 +14,7 @@ use highwater_protocol::message::Request;
 
 pub use crate::admin::configs::AdminSynonymsExt;
 pub use crate::admin::epochs::AdminEpochsExt;
+pub use crate::admin::offset_metadata::AdminOffsetMetadataExt;
 pub use crate::admin::restore_operation::RestoreOperation;
 pub use crate::admin::rotations::is_in_rotation;
 pub use crate::blocking::{BlockingStream, ClientExt};
@@ -27,8 +28,10 @@ pub use crate::consumer::exact::ConsumerExactExt;
 pub use crate::denial::{explain_denial, explain_subject_denial};
 use crate::error::Result;
 pub use crate::error::{ErrorExt, UnreadableBatch};
+pub use crate::fetched::batch::ConsumerBatchExt;
 pub use crate::group::offsets::offset_fetch_group;
 pub use crate::probe::{Probe, Prober};
+pub use crate::producer::exact::ProducerExactExt;
 pub use crate::property::javas_name;
 pub use crate::queue::received::ReceivedExt;
 #[cfg(feature = "registry")]

@@ -8,6 +8,7 @@ mod bucket_health;
 mod cleanup_changes;
 mod completion;
 mod control_characters;
+mod copy;
 mod data_files;
 mod deleted_topics;
 mod doctor;

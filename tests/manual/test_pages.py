@@ -43,7 +43,8 @@ from tests.harness.wait import poll, wait_for
 
 PAGES_IN_CLONE = ["README.md", "docs/start/tutorial.md"]
 QUICK_STARTS = [f"docs/start/{language}.md" for language in ("python", "java", "go", "nodejs")]
-PAGES = [*PAGES_IN_CLONE, "docs/operate/topics.md", "docs/operate/keys.md", "docs/operate/consumer-groups.md", *QUICK_STARTS]
+TASKS = [f"docs/operate/{task}.md" for task in ("topics", "copy", "keys", "consumer-groups")]
+PAGES = [*PAGES_IN_CLONE, *TASKS, *QUICK_STARTS]
 IS_LONG = os.environ.get("TEST_SIZE") == "long"
 DEADLINE_SECONDS = 90
 BUILD_DEADLINE_SECONDS = 2 * 3600

@@ -82,7 +82,7 @@ const WORKERS: usize = 2;
 /// A command.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Verb {
-    /// List, show, create, change and delete topics.
+    /// List, show, create, change, copy and delete topics.
     #[command(subcommand)]
     Topic(topic::Topic),
     /// List topics (short for `topic list`).

@@ -56,6 +56,9 @@ impl Named {
             Verb::Topic(Topic::Delete(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Offsets(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Get(given) => (&given.connect, Kind::Topic, only(&given.topic)),
+            Verb::Topic(Topic::Copy(given)) if !given.source_cluster.is_given() => {
+                (&given.connect, Kind::Topic, only(&given.from))
+            }
             Verb::Topic(Topic::Hot(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Topic(Topic::Trim(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Topic(Topic::AddPartitions(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),

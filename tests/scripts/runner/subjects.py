@@ -82,6 +82,7 @@ SUBJECTS = [
         ["tests/pytest tests/interop/test_clients.py"],
     ),
     python("compacted", "tests/interop/test_compacted.py -n 4"),
+    Subject("copy", [], ["tests/pytest tests/interop/test_copy.py"]),
     Subject(
         "console",
         ["tests/console/run"],

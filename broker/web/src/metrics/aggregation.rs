@@ -226,6 +226,7 @@ impl Label<'_> {
         match self.name {
             "consumergroup" if self.value.starts_with("highwater-archive.") => Some("highwater-archive.*"),
             "consumergroup" if self.value.ends_with(".resent-letters") => Some("*.resent-letters"),
+            "consumergroup" if self.value.ends_with(".highwater-copy") => Some("*.highwater-copy"),
             _ => self.is_public().then_some(&*self.value),
         }
     }

@@ -2,6 +2,7 @@
 
 mod add_partitions;
 mod alter;
+mod copy;
 mod create;
 mod delete;
 mod describe;
@@ -32,6 +33,8 @@ pub enum Topic {
     Alter(alter::AlterArguments),
     /// Add partitions to a topic.
     AddPartitions(add_partitions::AddPartitionsArguments),
+    /// Copy a topic with its settings and schemas, to replay, repartition or rename it, also from another cluster.
+    Copy(Box<copy::CopyArguments>),
     /// Delete topics and their records.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
@@ -51,6 +54,7 @@ pub(crate) async fn run(topic: Topic) -> Result<(), Failure> {
         Topic::Create(arguments) => create::run(arguments).await,
         Topic::Alter(arguments) => alter::run(arguments).await,
         Topic::AddPartitions(arguments) => add_partitions::run(arguments).await,
+        Topic::Copy(arguments) => Box::pin(copy::run(*arguments)).await,
         Topic::Delete(arguments) => delete::run(arguments).await,
         Topic::Trim(arguments) => trim::run(arguments).await,
         Topic::Offsets(arguments) => offsets::run(arguments).await,
