@@ -113,6 +113,11 @@ fn a_lead_applies_what_the_permissions_cover() {
     assert!(made.contains("made 5 changes"), "{made}");
 
     run(&broker, "produce shop.orders", "a\n");
+    // Listings hide what the caller may not see, so a check of another team's prefix found no drift.
+    let other_team = "prefix = 'bill.'\n[topics]\n[subscriptions]";
+    let hidden = as_ann_with_input(&broker, ERROR, "apply - --check --prune topics,subscriptions", other_team).stderr;
+    assert!(hidden.contains("DESCRIBE on topic:bill.*") && hidden.contains("DESCRIBE on group:bill.*"), "{hidden}");
+
     run(&broker, "acl deny ann read topic:shop.orders", "");
     let mut more = file.replace("partitions = 1", "partitions = 2");
     more += "[limits.'shop.']\npartitions = 99\n[[acls]]\nuser = 'bob'\nallow = 'read'\non = 'topic:shop.orders'\n";

@@ -1,11 +1,12 @@
 //! `highwater apply` and `highwater export`: topics, settings, users, ACLs, quotas, limits, subscriptions and schemas as TOML files.
 //!
-//! `apply` reads the files (`sources`, `file`), compares them with the cluster (`plan`), lets the cluster check each change, shows
+//! `apply` reads the files (`sources`, `file`), compares them with the cluster (`comparison`), lets the cluster check each change, shows
 //! them, and only then makes them (`requests`). A second run finds nothing to do, and after a failure it does what is left. It prunes
 //! only what the files own (`ownership`), and takes no access from its own user unasked (`caller`).
 
 mod caller;
 mod change;
+mod comparison;
 mod document;
 mod export;
 mod file;
@@ -98,7 +99,7 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
 
     let client = arguments.connect.client().await?;
     let admin = client.admin();
-    let plan = plan::compare(&client, &wanted, &sources, &arguments).await?;
+    let plan = comparison::compare(&client, &wanted, &sources, &arguments).await?;
     let schemas = schemas::compare(&wanted.schemas, &sources, &arguments).await?;
 
     let mut errors = plan.errors(&sources, &arguments);

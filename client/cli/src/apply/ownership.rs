@@ -84,6 +84,12 @@ impl Ownership {
         self.pruned.values().any(|kinds| kinds.contains(&kind))
     }
 
+    /// Returns the declared prefixes within which this kind is pruned, without `*`.
+    pub(super) fn pruned_prefixes(&self, kind: Prune) -> impl Iterator<Item = &str> {
+        let pruned = self.pruned.iter().filter(move |(prefix, kinds)| !prefix.is_empty() && kinds.contains(&kind));
+        pruned.map(|(prefix, _)| prefix.as_str())
+    }
+
     /// Rejects a prefix within another. Applied alone, the file with the shorter one would prune for both.
     fn check_overlap(&self, prefix: &str) -> Result<(), String> {
         for other in self.pruned.keys().map(String::as_str) {
