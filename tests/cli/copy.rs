@@ -173,6 +173,7 @@ fn an_interrupted_round_is_completed_without_duplicates() {
     run(&node, "produce t -p 0", &format!("{}\n", "x".repeat(20_000)));
     run(&node, "topic alter merged --set max.message.bytes=10000", "");
     fails(&node, ERROR, "topic copy t merged -X compression.type=none", "MESSAGE_TOO_LARGE");
+    fails(&node, ERROR, "topic copy t merged -X compression.type=none --dry-run", "of t-0: ");
     let written = count(&node, "merged");
     assert!((81..160).contains(&written), "{written}");
 
@@ -183,6 +184,44 @@ fn an_interrupted_round_is_completed_without_duplicates() {
     let mut numbers: Vec<u32> = text.lines().filter_map(|line| line.parse().ok()).collect();
     numbers.sort_unstable();
     assert_eq!((numbers, text.lines().count()), (Vec::from_iter(0..160), 162));
+}
+
+/// A filter on the values left out the tombstones, so deleted keys came back in the copy.
+#[test]
+fn a_filtered_copy_of_a_compacted_topic_keeps_deleted_keys_deleted() {
+    let node = TestNode::start(SETTINGS);
+    run(&node, "topic create users -c cleanup.policy=compact", "");
+    run(&node, "produce users -Z -f %k:%v\\n", "ann:de\nbob:fr\ncy:de\nann:\n");
+
+    fails(&node, USAGE, "topic copy users german --text de", "keeps an older value");
+    run(&node, "topic copy users german --text de --yes", "");
+    assert_eq!(node.consumed(&["german", "-f", "%k=%v "]), "ann=de cy=de ann= ");
+    run(&node, "topic copy users cy --text de --key cy --yes", "");
+    assert_eq!(node.consumed(&["cy", "-f", "%k=%v "]), "cy=de ");
+}
+
+/// The copy went on placing keys for the old number of partitions, and ended with status 0.
+#[test]
+fn a_copy_fails_if_its_target_gets_more_partitions() {
+    let node = TestNode::start(SETTINGS);
+    run(&node, "topic create t -p 3", "");
+    write(&node, "t", 0..100);
+
+    let mut copy = follow(&node, "topic copy t wide -p 4 --follow");
+    run(&node, "topic add-partitions wide --to 5", "");
+    assert_eq!(exit_code(&mut copy.0), ERROR);
+    fails(&node, USAGE, "topic copy t wide", "which duplicates those that it has");
+}
+
+#[test]
+fn a_group_without_the_checkpoint_is_told_how_to_move() {
+    let node = TestNode::start(SETTINGS);
+    run(&node, "produce t --create", "a\n");
+    run(&node, "group reset billing -t t --to start --yes", "");
+    run(&node, "topic copy t copy", "");
+    run(&node, "group delete copy.highwater-copy --yes", "");
+
+    fails(&node, USAGE, "topic copy t copy --group billing", "highwater group reset");
 }
 
 #[test]
@@ -217,7 +256,8 @@ fn nothing_is_created_if_a_check_fails() {
         (NOT_FOUND, "t new --group nobody", "nobody"),
         (NOT_FOUND, "ful new", "did you mean full?"),
         (USAGE, "t t", "into itself"),
-        (USAGE, "t full", "add --append"),
+        (USAGE, "t new --key b", "no record of t is within"),
+        (USAGE, "t full", "add --append, which duplicates"),
         (USAGE, "t full -p 2 --append", "exists with 1 partition"),
     ] {
         fails(&node, code, &format!("topic copy {arguments}"), why);

@@ -13,7 +13,7 @@ use crate::output;
 pub(super) const FLAGS: [&str; 4] = ["with_key", "with_text", "with_header", "with_field"];
 
 /// Conditions that a record must all meet.
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Default, Debug)]
 pub(crate) struct Conditions {
     /// Take only records with exactly this key.
     #[arg(long = "key", value_name = "KEY")]
@@ -38,6 +38,16 @@ impl Conditions {
             ("header", self.with_header.as_slice()),
             ("where", self.with_field.as_slice()),
         ]
+    }
+
+    /// Whether a condition looks at more than the key, and so may differ between the records of one key.
+    pub(crate) fn looks_beyond_key(&self) -> bool {
+        [&self.with_text, &self.with_header, &self.with_field].iter().any(|texts| !texts.is_empty())
+    }
+
+    /// Returns only the condition on the key.
+    pub(crate) fn on_key(&self) -> Self {
+        Self { with_key: self.with_key.clone(), ..Self::default() }
     }
 
     pub(crate) fn filter(&self) -> Result<Filter, Failure> {

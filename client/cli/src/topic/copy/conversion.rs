@@ -15,6 +15,8 @@ use crate::failure::Failure;
 pub(super) struct Conversion {
     pub(super) times: Range<i64>,
     pub(super) filter: Filter,
+    /// The filter for records without a value.
+    pub(super) tombstone_filter: Filter,
     /// It is `None` with `--no-schemas`.
     pub(super) schemas: Option<RecordSchemas>,
     pub(super) placement: Placement,
@@ -32,12 +34,13 @@ impl Conversion {
         let mut selected = Vec::with_capacity(fetched.batch.len());
         for record in fetched.records().filter(|record| self.times.contains(&record.timestamp)) {
             let record = record.to_record();
+            let filter = if record.value.is_some() { &self.filter } else { &self.tombstone_filter };
             let is_selected = match &self.schemas {
-                Some(schemas) if !self.filter.is_empty() && schemas.concerns(&record) => {
+                Some(schemas) if !filter.is_empty() && schemas.concerns(&record) => {
                     let (decoded, key_decoding) = Box::pin(schemas.decode(&record)).await?;
-                    passes(&self.filter, &decoded, &key_decoding)
+                    passes(filter, &decoded, &key_decoding)
                 }
-                _ => passes(&self.filter, &record, &Decoding::None),
+                _ => passes(filter, &record, &Decoding::None),
             };
             if is_selected {
                 selected.push(record);

@@ -93,7 +93,7 @@ impl<'a> Copier<'a> {
         while !reader.is_done() {
             self.copy_round(&mut reader).await?;
         }
-        self.source.check_unchanged().await?;
+        self.check_topics().await?;
 
         self.plan.checkpoint.is_running = false;
         self.store.save(self.target, &mut self.plan.checkpoint).await?;
@@ -114,11 +114,17 @@ impl<'a> Copier<'a> {
                     .say(&format!("following {}: stop its producers, and then press Ctrl-C", self.source.name()));
             }
             if next_check <= Instant::now() {
-                self.source.check_unchanged().await?;
+                self.check_topics().await?;
                 next_check = Instant::now() + SOURCE_CHECK_INTERVAL;
             }
         }
         Ok(())
+    }
+
+    /// Fails if the source or the target was deleted or given more partitions. Keys would then go to the wrong ones.
+    async fn check_topics(&self) -> Result<(), Failure> {
+        self.source.check_unchanged().await?;
+        self.target.check_unchanged().await
     }
 
     /// Returns where the committed records of each source partition end now.
@@ -156,7 +162,7 @@ impl<'a> Copier<'a> {
 
         // The checkpoint comes first, so that the next run knows all records that may be in the target.
         self.save(&round).await?;
-        self.write(&round).await?;
+        self.write(&round).await.map_err(write_failure)?;
         self.progress.set_left(reader.offsets_left());
         Ok(())
     }
@@ -180,7 +186,7 @@ impl<'a> Copier<'a> {
 
             let Err(error) = self.write(&round).await else { return Ok(()) };
             if error.code() != Some(ErrorCode::OutOfOrderSequenceNumber) || attempt == RESUME_ATTEMPTS {
-                return Err(error.into());
+                return Err(write_failure(error));
             }
             attempt += 1;
             tokio::time::sleep(RESUME_PAUSE).await;
@@ -324,6 +330,16 @@ impl Round {
                 left[partition] < wanted[partition]
             });
         }
+    }
+}
+
+/// Adds advice to the rejection of a record. The broker's message names no offset of the source.
+fn write_failure(error: Error) -> Failure {
+    match error.code() {
+        Some(ErrorCode::InvalidRecord | ErrorCode::MessageTooLarge | ErrorCode::InvalidTimestamp) => Failure::Error(
+            format!("{error}; add --dry-run to see the record's offset, and the setting that rejects it"),
+        ),
+        _ => error.into(),
     }
 }
 

@@ -8,6 +8,7 @@ use highwater_client::Client;
 use highwater_client::admin::{ConfigEntry, Operation};
 use highwater_client::internal::{self, AdminOffsetMetadataExt};
 use highwater_client::registry::Registry;
+use highwater_common::cleanup::Cleanup;
 use highwater_common::position::{OffsetRange, Position};
 use highwater_protocol::message::DescribeTopicPartitionsRequest;
 use highwater_protocol::message::describe_topic_partitions_request::TopicRequest;
@@ -111,7 +112,12 @@ impl<'a> CopyJob<'a> {
     /// Returns a digest of the arguments that choose and change records.
     pub(super) fn selection_digest(&self) -> String {
         let CopyArguments { offset, conditions, no_schemas, .. } = self.arguments;
-        digest(&json!([offset, conditions.by_kind(), no_schemas]))
+        digest(&json!([offset, conditions.by_kind(), no_schemas, self.filters_compacted_values()]))
+    }
+
+    /// Whether the source is compacted, and the filter may take some records of a key and leave out others.
+    pub(super) fn filters_compacted_values(&self) -> bool {
+        Cleanup::of(&self.source_settings).compacts && self.arguments.conditions.looks_beyond_key()
     }
 
     /// Returns the conversion for a target with these settings and partitions. It has no partitioner yet.
@@ -123,6 +129,9 @@ impl<'a> CopyJob<'a> {
     ) -> Result<Conversion, Failure> {
         let CopyArguments { from, to, conditions, no_schemas, .. } = self.arguments;
         let filter = conditions.filter()?;
+        // Without its tombstone, a deleted key would live on in the target.
+        let tombstone_filter =
+            if self.filters_compacted_values() { conditions.on_key().filter()? } else { conditions.filter()? };
         let placement = Placement { source_partitions: self.source.partitions(), target_partitions, partitioner: None };
 
         let mut schemas = None;
@@ -131,7 +140,7 @@ impl<'a> CopyJob<'a> {
             let rules = TopicRules::new(target_settings, None).schemas;
             schemas = Some(RecordSchemas::new(subjects, from, to, &rules).await);
         }
-        Ok(Conversion { times, filter, schemas, placement })
+        Ok(Conversion { times, filter, tombstone_filter, schemas, placement })
     }
 
     async fn subjects(&self, target_settings: &[ConfigEntry]) -> Result<Subjects, String> {

@@ -150,10 +150,11 @@ pub(super) async fn run(arguments: CopyArguments) -> Result<(), Failure> {
 
     match result {
         Ok(CopyOutcome { records, moved_groups }) => report(&arguments, &plan, records, &moved_groups),
-        Err(failure) => {
+        Err(failure @ (Failure::Interrupted(_) | Failure::TimedOut(_))) => {
             eprintln!("highwater: {} keeps what was copied, and the same command continues from there", arguments.to);
             Err(failure)
         }
+        Err(failure) => Err(failure),
     }
 }
 

@@ -21,7 +21,7 @@ pub(super) struct CopyPlan {
     pub(super) checkpoint: Checkpoint,
     pub(super) conversion: Conversion,
     pub(super) is_resumed: bool,
-    /// The number of records that were checked. A copy that continues checks none.
+    /// The number of records that a new copy has checked.
     pub(super) records: u64,
     topic: TargetTopic,
 }
@@ -44,6 +44,7 @@ impl CopyPlan {
 
         let source_rules = TopicRules::new(&job.source_settings, Some(job.source.partitions()));
         let CopyLosses { mut warnings, notes } = survey.losses(&arguments.to, &source_rules, &rules);
+        warnings.extend(selection_warnings(job, &conversion, survey.records));
         if let Some(schemas) = &conversion.schemas {
             warnings.extend(schemas.check().await?);
         }
@@ -92,8 +93,8 @@ impl CopyPlan {
         }
         if let Some(difference) = difference(job, &target, &checkpoint) {
             return Err(Failure::Usage(format!(
-                "cannot continue the earlier copy into {}, because {difference}. Name a new topic, or run `highwater group \
-                 delete {group}` and add --append to begin another copy after its records",
+                "cannot continue the earlier copy into {}, because {difference}: name a new topic. To add other records \
+                 to this one, run `highwater group delete {group}` and add --append, which duplicates those that it has",
                 target.name()
             )));
         }
@@ -101,6 +102,13 @@ impl CopyPlan {
         let settings = target.settings().await?;
         let mut conversion = job.conversion(checkpoint.times.clone(), &settings, target.partitions()).await?;
         conversion.placement.partitioner = checkpoint.partitioner;
+        if job.arguments.dry_run {
+            let ends = job.source.offsets(Position::Latest).await?;
+            let ranges = checkpoint.sources.iter().zip(ends).map(|(partition, end)| partition.next..end).collect();
+            let rules = TopicRules::new(&settings, Some(target.partitions()));
+            RecordSurvey::run(job, ranges, &mut conversion, &rules).await?;
+        }
+
         eprintln!("continuing the earlier copy into {}", target.name());
         Ok(Self { checkpoint, conversion, is_resumed: true, records: 0, topic: TargetTopic::Existing(target) })
     }
@@ -148,6 +156,23 @@ fn check_target(job: &CopyJob<'_>, rules: &TopicRules) -> Result<(), Failure> {
         )));
     }
     Ok(())
+}
+
+/// Returns warnings about a range or a filter that selects this number of records.
+fn selection_warnings(job: &CopyJob<'_>, conversion: &Conversion, records: u64) -> Vec<String> {
+    let CopyArguments { from, to, follow, .. } = job.arguments;
+    let mut warnings = Vec::new();
+    let takes_all = conversion.filter.is_empty() && job.range.begin == Position::Earliest && job.range.end.is_none();
+    if records == 0 && !takes_all && !follow {
+        warnings.push(format!("no record of {from} is within --offset and passes the filters"));
+    }
+    if job.filters_compacted_values() {
+        warnings.push(format!(
+            "{from} is compacted, and the filter looks at each record alone: if the newest value of a key does not pass \
+             it, {to} keeps an older value of that key"
+        ));
+    }
+    warnings
 }
 
 /// Returns the offsets of each source partition from the beginning of the copy to the present end.

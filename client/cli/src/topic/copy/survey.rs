@@ -1,4 +1,4 @@
-//! Reads the records of a new copy once without writing them, and checks them against the settings of the target.
+//! Reads the records of a copy once without writing them, and checks them against the settings of the target.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -103,8 +103,13 @@ impl CopyTarget {
         let ends = log.high_watermarks().await?;
         let logs: Vec<Range<i64>> = starts.into_iter().zip(ends).map(|(start, end)| start..end).collect();
         if !job.arguments.append && logs.iter().any(|offsets| !offsets.is_empty()) {
+            let other_way = if job.arguments.groups.is_empty() {
+                "add --append, which duplicates the records that it already has"
+            } else {
+                "give the group its position with `highwater group reset --to @TIME`"
+            };
             return Err(Failure::Usage(format!(
-                "{name} has records, and no copy to continue: name a new topic, or add --append to copy after its records"
+                "{name} has records, and no checkpoint of a copy: name a new topic, or {other_way}"
             )));
         }
         Ok(Self { topic: TargetTopic::Existing(log), logs, settings, notes: Vec::new() })

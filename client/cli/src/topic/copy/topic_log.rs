@@ -67,7 +67,7 @@ impl TopicLog {
                 confirm::warn(&[format!("cannot look up {name}, retrying: {failure}")]);
                 Ok(())
             }
-            Ok(None) => Err(Failure::NotFound(format!("topic {name} was deleted"))),
+            Ok(None) => Err(Failure::Error(format!("topic {name} was deleted"))),
             Ok(Some(now)) if now.topic.id != self.topic.id => {
                 Err(Failure::Error(format!("topic {name} was deleted and created again")))
             }
