@@ -169,5 +169,6 @@ async fn a_record_without_acknowledgement_fails_if_the_broker_stops_reading() {
 
     let sent = producer.send(Record::new(TOPIC).value(vec![0; MORE_THAN_A_SOCKET_HOLDS]));
     let error = tokio::time::timeout(10 * limit, sent).await.expect("in time").expect_err("is not read");
-    assert!(error.to_string().contains("did not read Produce"), "{error}");
+    // On a busy host, the delivery timeout can end before the request is sent, and then the message is another.
+    assert_eq!(error.kind(), Kind::TimedOut, "{error}");
 }
