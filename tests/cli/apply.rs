@@ -166,7 +166,7 @@ fn only_prune_deletes() {
     protect(false);
     assert_eq!(shop.apply(less, &["--prune", "topics", "--yes"], OK).text(), "- topic shop.prices\n");
     shop.apply(less, &["--prune", "settings,users,acls,quotas", "--yes"], OK);
-    let left = "[settings]\n\n[brokers.1.settings]\n\"message.max.bytes\" = \"2MiB\"\n\n\
+    let left = "[settings]\n\n[brokers.1.settings]\n\"message.max.bytes\" = \"2097152\"\n\n\
                 [topics.orders]\npartitions = 3\nreplicas = 1\n\n\
                 [users.billing]\n# To create this user, add password_env or password_file.\n\n\
                 [quotas.\"user:billing\"]\nrequests = 12.5\n";

@@ -168,5 +168,5 @@ fn drift_has_its_own_exit_status_and_needs_only_the_permission_to_describe() {
 
     let change = run(&broker, "apply - --dry-run --json", longer).objects().remove(0);
     assert_eq!(change["details"][0]["to"], "604800000");
-    assert!(run(&broker, "export", "").text().contains("settings.\"retention.ms\" = \"3d\""));
+    assert!(run(&broker, "export", "").text().contains("settings.\"retention.ms\" = \"259200000\""));
 }

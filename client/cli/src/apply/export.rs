@@ -8,7 +8,7 @@ use highwater_common::{quota_limits, silence};
 
 use super::document::quoted;
 use super::file::{WantedCluster, as_in_a_file};
-use super::settings::{self, with_units};
+use super::settings;
 use super::sources::Sources;
 use super::{limits, replicas, requests, schemas, subscriptions, user_groups};
 use crate::connect::Connect;
@@ -100,9 +100,7 @@ fn lines(resource: &ConfigResource, entries: &[ConfigEntry], prefix: &str) -> St
 }
 
 fn own_lines(own: &BTreeMap<String, String>, prefix: &str) -> String {
-    own.iter()
-        .map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(&with_units(name, value))))
-        .collect()
+    own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect()
 }
 
 /// Turns a protocol error from listing the groups that have settings into a warning and an empty list, because older

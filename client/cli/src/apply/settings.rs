@@ -51,7 +51,7 @@ pub(super) fn removal(name: &str, from: &str) -> Detail {
 }
 
 /// Returns a duration or a size with the largest unit that keeps it exact, and any other value as it is.
-pub(super) fn with_units(name: &str, value: &str) -> String {
+fn with_units(name: &str, value: &str) -> String {
     // The filter of a subscription is text, whichever field it names.
     if name.starts_with("filter.") {
         return value.to_owned();

@@ -11,7 +11,7 @@ use highwater_common::subscription::{self, HEADERS, SECRET_URL};
 use super::change::Detail;
 use super::document::{Entry, Mistake, quoted};
 use super::file::{Password, SecretKind};
-use super::settings::{Setting, Settings, removal, with_units};
+use super::settings::{Setting, Settings, removal};
 use super::sources::Sources;
 use super::{ApplyArguments, Prune};
 use crate::failure::Failure;
@@ -199,7 +199,7 @@ pub(super) fn lines(subscription: &Subscription) -> String {
     {
         lines += &match (&setting.value, setting.name.strip_prefix(HEADERS)) {
             (Some(value), _) => {
-                format!("settings.{} = {}\n", quoted(&setting.name), quoted(&with_units(&setting.name, value)))
+                format!("settings.{} = {}\n", quoted(&setting.name), quoted(value))
             }
             (None, Some(header)) => {
                 format!("headers.{} = {{}} # To create this header, add value_env or value_file.\n", quoted(header))
