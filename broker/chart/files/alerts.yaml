@@ -181,7 +181,7 @@ groups:
       - alert: HighwaterGroupBehind
         expr: >-
           max by (job, consumergroup, topic)
-          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters|.+[.]highwater-copy|.+[.]highwater-copy|highwater-archive[.].+"}) > 600
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters|.+[.]highwater-copy|highwater-archive[.].+"}) > 600
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -199,7 +199,7 @@ groups:
       - alert: HighwaterGroupNeverCommitted
         expr: >-
           max by (job, consumergroup, topic)
-          (highwater_consumergroup_lag_without_commit{job="<job>",consumergroup!~".+[.]resent-letters|.+[.]highwater-copy|.+[.]highwater-copy|highwater-archive[.].+"}) > 0
+          (highwater_consumergroup_lag_without_commit{job="<job>",consumergroup!~".+[.]resent-letters|.+[.]highwater-copy|highwater-archive[.].+"}) > 0
         for: 3m
         labels: { severity: warning }
         annotations:
