@@ -852,6 +852,50 @@ fn write_archive_of_level_17() {
     pack(dir.path(), "level-17");
 }
 
+#[test]
+fn the_rotations_pause_reasons_and_queue_orders_of_level_17_are_read() {
+    if !archive("level-17-rotation").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_with_a_rotation();
+    }
+    let dir = unpacked("level-17-rotation");
+    let process = start_for_a_rotation(dir.path());
+
+    // No rotation lasts as long as the archive, so its end shows that it was read.
+    let expired = process.wait_for_log("the old password of a user has expired", mirror::DEADLINE);
+    assert!(expired.is_some_and(|line| line.contains("billing")));
+    assert_eq!(table(&run(&process, &["user", "list"])), "USER MECHANISMS, billing SCRAM-SHA-512");
+    assert!(table(&run(&process, &["group", "config", "ordered"])).contains("share.order key"));
+
+    let file = dir.path().join("chat.toml");
+    std::fs::write(&file, "[subscriptions.chat]\ntopics = 'alerts'\nurl = 'http://127.0.0.1:1/'").expect("writes");
+    let plan = run(&process, &["apply", file.to_str().expect("text"), "--dry-run"]);
+    assert!(plan.contains("state: paused -> delivering"), "{plan}");
+}
+
+fn start_for_a_rotation(dir: &Path) -> Process {
+    let settings = [("offsets.topic.num.partitions", "1"), ("push.allow", "127.0.0.1:1")];
+    Process::start(&Start { dir: &dir.join("data"), settings: &settings, kafka: any_port() })
+}
+
+fn write_archive_with_a_rotation() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut process = start_for_a_rotation(dir.path());
+    for command in [
+        "topic create alerts",
+        "group alter ordered --set share.order=key",
+        "subscription create chat --topic alerts --url http://127.0.0.1:1/",
+        // Without a login, this user owns the subscription.
+        "user create ANONYMOUS",
+        "user delete ANONYMOUS --yes",
+        "user create billing --mechanism scram-sha-512",
+        "user password billing --keep-old 10s",
+    ] {
+        run(&process, &command.split(' ').collect::<Vec<_>>());
+    }
+    process.kill();
+    pack(dir.path(), "level-17-rotation");
+}
+
 fn start_point_in(data: &Path) -> Option<std::path::PathBuf> {
     let logs = std::fs::read_dir(data.join("logs")).expect("lists");
     logs.map(|log| log.expect("lists").path().join("start-point")).find(|path| path.exists())
