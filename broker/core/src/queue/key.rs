@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hasher};
 /// Stands for a record's key, whatever its length. Two keys with the same hash share one order, which is slower, but
 /// not wrong. Hashes are never stored, so they may change with the release.
 ///
-/// It is not the hash of a partitioner, by which all keys of a partition may have the same remainder.
+/// The hash function differs from the partitioners', so that the keys of one partition spread over all push lanes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct KeyHash(pub u64);
 

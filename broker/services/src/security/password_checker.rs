@@ -66,7 +66,7 @@ impl PasswordChecker {
         }
 
         for mechanism in ScramMechanism::ALL {
-            // They share their salt, so one hash is enough.
+            // The current and the old password share their salt, so one hash is enough.
             let credentials = accepted(image, user, mechanism, now);
             // Without a credential the password is hashed all the same, so that the time does not reveal who exists.
             let (salt, iterations) = match credentials.first() {

@@ -212,7 +212,7 @@ impl World {
         let users = image.topics().filter(|topic| !is_internal(&topic.name));
         let known: Vec<_> = users.map(|topic| topic.id).collect();
         let wants_groups = image.topic(OFFSETS_TOPIC).is_none();
-        let settings = self.missing_settings(&image).filter(|_| !self.is_scheduled);
+        let settings = if self.is_scheduled { None } else { self.missing_settings(&image) };
         if !known.is_empty() && !wants_groups && settings.is_none() && image.topic(TRANSACTIONS_TOPIC).is_some() {
             self.topics = known;
             self.note_page_cache();

@@ -169,7 +169,8 @@ mod tests {
         let mechanism = ScramMechanism::Sha512;
         let current = image.security.credentials.get("ann", mechanism);
         let old = image.security.rotations.old_credential("ann", mechanism, Timestamp(now_ms));
-        current.into_iter().chain(old).map(|one| str::from_utf8(&one.stored_key).expect("text")).collect()
+        let credentials = current.into_iter().chain(old);
+        credentials.map(|credential| str::from_utf8(&credential.stored_key).expect("text")).collect()
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub(super) struct Conversion {
     pub(super) filter: Filter,
     /// The filter for records without a value.
     pub(super) tombstone_filter: Filter,
-    /// It is `None` with `--no-schemas`.
+    /// Copies the schemas of records and translates their ids. `None` with `--no-schemas`.
     pub(super) schemas: Option<RecordSchemas>,
     pub(super) placement: Placement,
 }

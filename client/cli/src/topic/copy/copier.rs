@@ -317,7 +317,7 @@ impl Round {
         counts
     }
 
-    /// Keeps at most the last so many records for each target partition.
+    /// Keeps only the last records for each target partition. `wanted` has their number, by partition.
     ///
     /// Counting from the end matters if compaction has removed records of the round from the source meanwhile. As many
     /// records may then be written twice, but none is skipped.

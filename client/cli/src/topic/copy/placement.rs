@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::topic_log::{partition_index, partition_number};
 use crate::failure::Failure;
 
-/// A partitioner counts as found if keys would fit it by chance in at most one of so many topics.
+/// A partitioner counts as detected if the probability of a match by chance is at most 1 divided by this number.
 const CERTAINTY: usize = 1_000_000;
 /// The number of different keys that give that certainty with two partitions, and so with any greater number.
 const ENOUGH_KEYS: usize = 20;
@@ -143,7 +143,7 @@ impl KeyEvidence {
 mod tests {
     use super::*;
 
-    /// Returns the conclusion about a topic in which each of these partitioners has placed so many keys.
+    /// Returns the conclusion about a topic in which each of these partitioners has placed `keys` keys.
     fn conclusion(partitions: usize, producers: &[KeyHash], keys: usize) -> Result<KeyHash, String> {
         let mut evidence = KeyEvidence::new(partitions);
         for producer in producers {

@@ -24,7 +24,7 @@ const BUFFER_BYTES: usize = 32 << 20;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OnDeletion {
     Fail,
-    /// It warns, and continues with the remaining records.
+    /// The reader warns of the deleted records, and continues with the remaining ones.
     Skip,
 }
 

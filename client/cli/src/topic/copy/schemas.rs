@@ -17,7 +17,7 @@ use crate::decoding::{decode_part, names_schema};
 use crate::failure::Failure;
 use crate::produce::SchemaRule;
 
-/// After so many unknown ids without a known one, keys or values count as binary data, and cause no more requests.
+/// The limit for lookups of unknown schema ids. If no id was found by then, the keys or values count as binary data.
 const MAX_UNKNOWN_IDS: usize = 1000;
 /// The first byte of a schema's GUID in a record. That of an id is lower.
 const GUID_MAGIC: u8 = 1;

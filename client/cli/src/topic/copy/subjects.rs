@@ -23,7 +23,7 @@ const INCOMPATIBLE: [i32; 2] = [409, 40901];
 /// A registry, and the context in which the records of a topic name their schemas.
 pub(super) struct TopicRegistry {
     registry: Registry,
-    /// It is `None` for the context of the registry's URL.
+    /// The schema context of the topic, or `None` to use the context of the registry's URL.
     context: Option<String>,
 }
 
